@@ -141,6 +141,16 @@ func TestFailFailsEveryCallAndHidesNoOtherError(t *testing.T) {
 	}
 }
 
+func TestReleaseReportsAnOverrunAfterAFailure(t *testing.T) {
+	sidecar := tenuretest.New(t)
+	hold := acquire(t, tenure.Lock{Name: "a"})
+	hold.Fail(errStore)
+	sidecar.Revoke("a")
+
+	expectError(t, hold.Release(), tenure.ErrLost)
+	expectError(t, hold.Release(), errStore)
+}
+
 func TestElectionLogsAFailureAfterItsEnd(t *testing.T) {
 	tenuretest.New(t)
 	logs, holds := captureLogs(t), make(chan *tenure.Hold, 1)

@@ -115,6 +115,18 @@ class EndingTest(unittest.IsolatedAsyncioTestCase):
             await tenure.try_run("b", report, due=DUE, retry_failed=True)
         self.assertTrue(tenure.try_run("b", id, due=DUE, retry_failed=True))
 
+    def test_a_mutex_reports_an_overrun_after_a_failure(self) -> None:
+        with self.assertRaises(tenure.LockLostError) as raised, tenure.lock("a") as hold:
+            hold.fail(error := OSError())
+            self.sidecar.revoke("a")
+        self.assertIs(raised.exception.__cause__, error)
+
+    def test_a_late_failure_need_not_be_an_exception(self) -> None:
+        with self.assertLogs("tenure") as logs, tenure.lock("a") as hold:
+            self.sidecar.drain("a")
+            hold.fail("the consumer has died")
+        self.assertIn("the consumer has died", logs.output[0])
+
     def test_the_error_of_a_returned_future_is_logged(self) -> None:
         (future := Future[None]()).set_exception(error := OSError())
         with self.assertLogs("tenure", "ERROR") as logs:

@@ -92,6 +92,15 @@ final class EndingsTest {
     }
 
     @Test
+    void aMutexReportsAnOverrunAfterAFailure() throws Exception {
+        Hold hold = Tenure.acquire("export");
+        RuntimeException failure = new IllegalStateException("a failure that the test expects");
+        hold.fail(failure);
+        sidecar.revoke("export");
+        assertSame(failure, assertThrows(LockLostException.class, hold::close).getCause());
+    }
+
+    @Test
     void aJobWhoseWorkHasReportedAFailureHasFailed() {
         TenureLock job = new TenureLock("import").due(Instant.EPOCH).retryFailed(true);
         RuntimeException failure = new IllegalStateException("a failure that the test expects");

@@ -157,7 +157,7 @@ class Hold:
         if is_held:
             logger.error("the work under %s has failed", describe_lock(self.name), exc_info=failure)
         elif error is not None and error is not self._failure:
-            log_late_error(self.name, error)
+            log_late_error(self.name, error if isinstance(error, BaseException) else failure)
 
     def _wait(self, seconds: float | None) -> Operation[bool]:
         yield from until(self._changed, lambda: not self._stop_at, inf if seconds is None else monotonic() + seconds)

@@ -53,7 +53,8 @@ public final class Hold implements AutoCloseable {
      *
      * <p>An election then rejoins after a pause, and a job is recorded as failed. {@code run} and {@code tryRun} throw
      * the cause, which they wrap in a {@link java.util.concurrent.CompletionException} unless it is a
-     * {@link RuntimeException}. Closing a mutex always throws it wrapped.
+     * {@link RuntimeException}. Closing a mutex always throws it wrapped, in a {@link LockLostException} if the work
+     * has outlasted the deadline.
      *
      * <p>Any thread may call this method. It does not wait, and only logs the cause if the hold is lost or has ended.
      *
