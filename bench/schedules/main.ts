@@ -163,11 +163,11 @@ async function measureSideBySide(directory: string, postgres: Postgres): Promise
 
 const directory = await createTemporaryDirectory();
 cpSync(join(import.meta.dirname, "package.json"), join(directory.path, "package.json"));
-execFileSync("npm", ["install", "--ignore-scripts", "--no-audit", "--no-fund"], { cwd: directory.path });
+execFileSync("npm", ["install", "--ignore-scripts", "--no-audit", "--no-fund", "--loglevel=error"], { cwd: directory.path });
 const postgres = await Postgres.start("fsync=on", "max_connections=200");
 try {
-  const rows = await measureSideBySide(directory.path, postgres);
-  console.log(renderTable([...rows, ...(await withGroup(measureBurst))]));
+  console.log(renderTable(await measureSideBySide(directory.path, postgres)));
 } finally {
   await Promise.all([postgres.stop(), directory.remove()]);
 }
+console.log(renderTable(await withGroup(measureBurst)));
