@@ -202,6 +202,28 @@ describe("an occurrence that fell due while no pod was running", () => {
   });
 });
 
+describe("an occurrence that fell due while only the application was restarting", () => {
+  it("starts late, even as the first one", async () => {
+    const scheduled = await Scheduled.start(1, {});
+    await scheduled.world.run(D);
+    scheduled.clients.get(0)?.crash();
+    await scheduled.world.run(30_000);
+    scheduled.follow(0);
+    await scheduled.world.run(5_000);
+    expect(scheduled.dueTimes).toEqual([0]);
+  });
+
+  it("is made up by a run by hand", async () => {
+    const scheduled = await afterFirstRun(1, { calendar: MINUTELY });
+    scheduled.clients.get(0)?.stop();
+    await scheduled.world.run(MINUTE_MS);
+    expect(await scheduled.pods.run(0, { keepMs: 1_000, outcome: "succeeded" })).toBe("started");
+    scheduled.follow(0, { calendar: MINUTELY });
+    await scheduled.world.run(20_000);
+    expect([scheduled.dueTimes, scheduled.missed]).toEqual([[0], []]);
+  });
+});
+
 describe("a run by hand while the pods follow the schedule", () => {
   it("does not replace an occurrence that is waiting for the lock", async () => {
     const scheduled = await afterFirstRun(2, { calendar: MINUTELY });

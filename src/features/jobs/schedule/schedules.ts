@@ -49,7 +49,7 @@ export class Schedules {
     this.#missed = new MissedRuns(options);
   }
 
-  /** @param cursor null in a caller's first request. A process that has restarted continues where it was. */
+  /** @param cursor null in a caller's first request */
   plan(name: string, schedule: Schedule, cursor: Cursor | null): Plan {
     const { clock, jobs, mayWork } = this.#options;
     const { calendar } = schedule;
@@ -57,9 +57,13 @@ export class Schedules {
     const previous = this.#current(key);
     const hasLeader = (jobs.driver?.leadership().leader ?? null) !== null;
 
+    // Until the record has the schedule's mark, only this pod knows what a restarted process still owes.
+    const record = jobs.driver?.committed(name);
+    const inherited = record?.schedule?.[0] === calendar.id ? undefined : previous?.cursor;
+
     const plan = planOf(schedule, {
-      record: jobs.driver?.committed(name),
-      cursor: cursor ?? previous?.cursor ?? null,
+      record,
+      cursor: cursor ?? inherited ?? null,
       now: unixMs(clock),
       mayWork: mayWork(),
       hasLeader,
