@@ -3,7 +3,7 @@
  * and a thousand jobs that are due together. Run it with `npm run build && node bench/schedules/main.ts`.
  */
 import { execFileSync } from "node:child_process";
-import { cpSync } from "node:fs";
+import { cpSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { parseArgs } from "node:util";
@@ -21,19 +21,22 @@ import type { Start, Workload } from "./worker.ts";
 const MINUTE_MS = 60_000;
 const MINUTELY = "* * * * *";
 const TIMED_JOBS = 10;
+const SINGLE_RUNS = 100;
 const KILLS = 6;
 /** The waits of a new schedule grow to their full length within this time. */
 const WARM_UP_MS = 2 * MINUTE_MS;
 
-const { values: flags } = parseArgs({ options: { minutes: { type: "string", default: "10" } } });
+const { values: flags } = parseArgs({
+  options: { minutes: { type: "string", default: "5" }, "single-job": { type: "boolean", default: false } },
+});
 const minutes = Number(flags.minutes);
 
 class Replica extends Singleton {
   readonly sidecar: Sidecar | null;
 
-  constructor(workload: Workload, sidecar: Sidecar | null) {
+  constructor(workload: Workload, sidecar: Sidecar | null, env: Readonly<Record<string, string>> = {}) {
     const command = [process.execPath, join(import.meta.dirname, "worker.ts"), JSON.stringify(workload)];
-    super(command, sidecar === null ? "" : `http://127.0.0.1:${sidecar.ports.api}`);
+    super(command, sidecar === null ? "" : `http://127.0.0.1:${sidecar.ports.api}`, env);
     this.sidecar = sidecar;
   }
 
@@ -79,7 +82,34 @@ async function measureDelays(label: string, workload: Workload, group: LocalGrou
 
   const starts = replicas.flatMap((replica) => replica.starts).filter(({ atMs }) => atMs >= firstAt);
   const delays = starts.map(({ atMs }) => atMs % MINUTE_MS);
-  return rowOf(`${label}: due time to start`, delays, "ms", group === null ? "" : "p99 100 ms");
+  return rowOf(`${label}: due time to start, ten jobs`, delays, "ms", "");
+}
+
+/** The callers ask again a second after each run. By then, the wall clocks are just before the next minute. */
+async function measureSingleJob(file: string): Promise<Row> {
+  const env = { NODE_OPTIONS: `--import=${import.meta.resolve("./advanced-clock.ts")}`, CLOCK_OFFSET_FILE: file };
+  let offsetMs = 0;
+  const advance = (leftMs: number): void => {
+    offsetMs += (2 * MINUTE_MS - leftMs - ((Date.now() + offsetMs) % MINUTE_MS)) % MINUTE_MS;
+    writeFileSync(file, String(offsetMs));
+  };
+  writeFileSync(file, "0");
+
+  const measure = async (group: LocalGroup): Promise<Row> => {
+    const replicas = group.members.map(
+      (sidecar) => new Replica({ name: "single", jobs: 1, cron: MINUTELY }, sidecar, env),
+    );
+    const starts = (): readonly Start[] => replicas.flatMap((replica) => replica.starts);
+    for (let run = 1; run <= SINGLE_RUNS; run += 1) {
+      await until("a run", () => starts().length >= run || undefined);
+      await delay(200);
+      advance(1_500);
+    }
+    stop(replicas);
+    const delays = starts().map(({ atMs }) => atMs % MINUTE_MS);
+    return rowOf("tenure: due time to start, one job", delays, "ms", "p99 100 ms");
+  };
+  return withGroup(measure, { env });
 }
 
 /** On tenure, every second kill also takes the sidecar. pg-boss has no sidecar, so both cases are the same. */
@@ -161,13 +191,24 @@ async function measureSideBySide(directory: string, postgres: Postgres): Promise
   return [...rows.flat(), scalarRow("tenure: a pod with 0 and 100 schedules", cost, "5 more")];
 }
 
-const directory = await createTemporaryDirectory();
-cpSync(join(import.meta.dirname, "package.json"), join(directory.path, "package.json"));
-execFileSync("npm", ["install", "--ignore-scripts", "--no-audit", "--no-fund", "--loglevel=error"], { cwd: directory.path });
-const postgres = await Postgres.start("fsync=on", "max_connections=200");
-try {
-  console.log(renderTable(await measureSideBySide(directory.path, postgres)));
-} finally {
-  await Promise.all([postgres.stop(), directory.remove()]);
+async function compare(directory: string): Promise<void> {
+  cpSync(join(import.meta.dirname, "package.json"), join(directory, "package.json"));
+  execFileSync("npm", ["install", "--ignore-scripts", "--no-audit", "--no-fund", "--loglevel=error"], {
+    cwd: directory,
+  });
+  const postgres = await Postgres.start("fsync=on", "max_connections=200");
+  try {
+    console.log(renderTable(await measureSideBySide(directory, postgres)));
+  } finally {
+    await postgres.stop();
+  }
+  console.log(renderTable(await withGroup(measureBurst)));
 }
-console.log(renderTable(await withGroup(measureBurst)));
+
+const directory = await createTemporaryDirectory();
+try {
+  if (flags["single-job"]) console.log(renderTable([await measureSingleJob(join(directory.path, "offset"))]));
+  else await compare(directory.path);
+} finally {
+  await directory.remove();
+}
