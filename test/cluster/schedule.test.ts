@@ -97,7 +97,7 @@ describe.skipIf(reason !== null)(`a schedule${reason === null ? "" : ` (${reason
     async (context) => {
       const group = await prepare(context, "single");
       const { namespace } = group;
-      await group.install("Deployment", ...valuesFor("--schedule=* * * * *"), "--set=replicaCount=1");
+      await group.install("Deployment", ...valuesFor("--schedule=* * * * *"), "--set=replicas=1");
       await allowFinish(group, "deployment/app");
       await untilEntries(group, "finished", 1);
 
