@@ -1,4 +1,4 @@
-/** A preload that adds the milliseconds in the file CLOCK_OFFSET_FILE to the wall clock, so that minutes pass quickly. */
+/** A preload that adds the milliseconds in the file CLOCK_OFFSET_FILE to the wall clock. */
 import { readFileSync, watch } from "node:fs";
 
 const file = process.env["CLOCK_OFFSET_FILE"] ?? "";
