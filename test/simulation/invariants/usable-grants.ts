@@ -15,7 +15,10 @@ export function checkUsableGrants(world: World): void {
   const { scheduler, env, machines } = world;
   const timings = machines.flatMap(({ sidecar }) => sidecar?.node.options.timing ?? []);
   const coveredMs = Math.min(...timings.map((timing) => timing.leaseDurationMs * maxStretchOf(timing)));
-  const isCovered = ({ settings }: Machine): boolean => settings.timing.leaseDurationMs <= coveredMs;
+  // No grant outlasts the group lease. Some seeds make it shorter than two leases, which a real sidecar refuses.
+  const groupLeasesMs = machines.flatMap(({ sidecar }) => sidecar?.node.options.groupLeaseDurationMs ?? []);
+  const longestMs = Math.min(coveredMs, Math.min(...groupLeasesMs) / 2);
+  const isCovered = ({ settings }: Machine): boolean => settings.timing.leaseDurationMs <= longestMs;
   const work = machines
     .filter((machine) => isServed(world, machine) && isCovered(machine))
     .map((machine) => new LibraryWork(machine, env, sessionHolder(`usable-${machine.position}`)));
