@@ -249,6 +249,15 @@ describe("a run by hand while the pods follow the schedule", () => {
     await scheduled.world.run(100_000);
     expect([scheduled.dueTimes, scheduled.missed]).toEqual([[0], [[MINUTE_MS, MINUTE_MS]]]);
   });
+
+  it("makes an occurrence missed that a retry of the previous one delays for too long", async () => {
+    const work = () => ({ workMs: 5, outcome: "failed" }) as const;
+    const scheduled = await afterFirstRun(1, { calendar: MINUTELY, maxDelayMs: 10_000, work });
+    const retry = { dueAt: scheduled.dueAt, retryFailed: true, workMs: 80_000, outcome: "succeeded" } as const;
+    expect(await scheduled.pods.run(0, retry)).toBe("started");
+    await scheduled.world.run(100_000);
+    expect([scheduled.dueTimes, scheduled.missed]).toEqual([[0], [[MINUTE_MS, MINUTE_MS]]]);
+  });
 });
 
 describe("a pod that could not work", () => {

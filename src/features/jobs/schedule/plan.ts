@@ -89,8 +89,9 @@ function planDue(firstAt: number, schedule: Schedule, cursor: Cursor, { record, 
   const endedAt = record !== undefined && hasRun(record, now) ? record.startedAt + (record.durationMs ?? 0) : 0;
   const mergedAt = endedAt < firstAt ? firstAt : calendar.next(endedAt);
   // A run by hand may have been for another date, so an occurrence that it has delayed for too long is missed.
-  const isByHand = record !== undefined && (!isOnSchedule(calendar, record) || record.dueAt !== cursor.seen);
-  const missedAt = isTooLate && isByHand ? Math.min(mergedAt, dueAt) : mergedAt;
+  const isPlanned =
+    record?.attemptsLeft !== undefined && record.dueAt === cursor.seen && isOnSchedule(calendar, record);
+  const missedAt = isTooLate && !isPlanned ? Math.min(mergedAt, dueAt) : mergedAt;
   const missedUntil = isTooLate ? dueAt : dueAt - 1;
   const missed = missedAt <= missedUntil && {
     missed: [missedAt, latestOccurrence(calendar, missedAt, missedUntil)] as const,
