@@ -133,6 +133,25 @@ class LeadershipTest {
         }
     }
 
+    /** The only thread of the scheduler acts as the leader, and then runs a method that every replica runs. */
+    @EnableScheduling
+    static class ReusedThread {
+        @Autowired
+        Leadership leadership;
+
+        @Scheduled(fixedDelay = 1)
+        void prune() {
+            if (leadership.isLeader() && !EVENTS.contains("working")) EVENTS.add("working");
+        }
+
+        @Scheduled(fixedDelay = 1)
+        void follow() {
+            if (!EVENTS.contains("working")) return;
+            EVENTS.add("following");
+            await().forever().until(() -> mayFinish);
+        }
+    }
+
     /** An endpoint whose first start fails, beside listeners that fail in every revocation. */
     @EnableIntegration
     static class FaultyRole extends AbstractEndpoint {
@@ -292,6 +311,15 @@ class LeadershipTest {
     void leadsAgainDespiteEndlessMethodsThatAreNotStuckAsTheLeader() {
         start(EndlessJobs.class, ENABLED, TIMEOUT + "1s", "spring.task.scheduling.pool.size=2");
         until(() -> EVENTS.contains("working"));
+
+        sidecar.drain(DEFAULT_LOCK);
+        until(() -> EVENTS.stream().filter("granted"::equals).count() == 2);
+    }
+
+    @Test
+    void leadsAgainIfOnlyAnEarlierRunOfTheThreadWasTheLeader() {
+        start(ReusedThread.class, ENABLED, TIMEOUT + "1s");
+        until(() -> EVENTS.contains("following"));
 
         sidecar.drain(DEFAULT_LOCK);
         until(() -> EVENTS.stream().filter("granted"::equals).count() == 2);

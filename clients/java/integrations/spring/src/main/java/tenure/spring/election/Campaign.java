@@ -6,8 +6,8 @@ import java.time.Duration;
 import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 import java.util.WeakHashMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Semaphore;
@@ -40,9 +40,8 @@ final class Campaign {
     private final CompletableFuture<Void> notified = new CompletableFuture<>();
     private final CompletableFuture<Void> ended = new CompletableFuture<>();
 
-    /** The threads whose latest check found this application to be the leader. */
-    private final Set<Thread> leaderThreads =
-            Collections.synchronizedSet(Collections.newSetFromMap(new WeakHashMap<>()));
+    /** The time of each thread's latest check, if that check found this application to be the leader. */
+    private final Map<Thread, Long> leaderChecks = Collections.synchronizedMap(new WeakHashMap<>());
 
     private volatile Election current;
     /** The runs that have outlasted their term and keep this application out of the election, or null. */
@@ -73,8 +72,8 @@ final class Campaign {
 
     Optional<Hold> hold() {
         Optional<Hold> hold = Optional.ofNullable(latestHold).filter(latest -> !latest.isLost());
-        if (hold.isPresent()) leaderThreads.add(Thread.currentThread());
-        else leaderThreads.remove(Thread.currentThread());
+        if (hold.isPresent()) leaderChecks.put(Thread.currentThread(), System.nanoTime());
+        else leaderChecks.remove(Thread.currentThread());
         return hold;
     }
 
@@ -141,7 +140,7 @@ final class Campaign {
     private void pause() throws InterruptedException {
         while (!isShuttingDown) {
             leaveRequests.tryAcquire(YIELD_PAUSE_MS, TimeUnit.MILLISECONDS);
-            if (overdue == null || overdue.occupying(leaderThreads).isEmpty()) break;
+            if (overdue == null || overdue.matching(this::actsAsLeader).isEmpty()) break;
         }
         if (overdue != null && !isShuttingDown) LOG.log(Level.INFO, "tenure: rejoining the election");
         overdue = null;
@@ -197,11 +196,11 @@ final class Campaign {
     }
 
     /**
-     * A stuck thread could not do the work of the next term. A long method is no reason to leave if its thread has never
+     * A stuck thread could not do the work of the next term. A long run is no reason to leave if it has never
      * acted as the leader, or has noticed the revocation, because such a method runs in every replica.
      */
     private void leaveIfOccupied(ScheduledRuns runs) {
-        List<String> stuck = runs.occupying(leaderThreads);
+        List<String> stuck = runs.matching(this::actsAsLeader);
         if (stuck.isEmpty()) return;
 
         LOG.log(Level.WARNING, "tenure: leaving the election until these runs have ended: " + stuck);
@@ -209,6 +208,12 @@ final class Campaign {
         // The campaign's thread would close the election only after it had requested the lock again.
         current.close();
         leaveRequests.release();
+    }
+
+    /** A pool reuses its threads, so a check from before the run's start was made by another run. */
+    private boolean actsAsLeader(Run run) {
+        Long checkedAtNs = leaderChecks.get(run.thread());
+        return checkedAtNs != null && checkedAtNs - run.startedAtNs() >= 0;
     }
 
     /** In a shutdown, an executor's own settings decide whether Spring waits for its asynchronous runs. */

@@ -4,7 +4,7 @@ import java.lang.System.Logger.Level;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.scheduling.config.ScheduledTask;
@@ -46,9 +46,9 @@ final class ScheduledRuns {
         return describe(Stream.concat(running.keySet().stream(), recorded));
     }
 
-    /** Returns the unfinished runs that occupy one of these threads. */
-    List<String> occupying(Set<Thread> threads) {
-        return describe(recordedRuns().filter(run -> threads.contains(run.thread())).map(Run::task));
+    /** Describes the recorded runs that are unfinished and meet the condition. */
+    List<String> matching(Predicate<Run> condition) {
+        return describe(recordedRuns().filter(condition).map(Run::task));
     }
 
     private Stream<Run> recordedRuns() {
