@@ -64,6 +64,7 @@ describe("run", () => {
     ["the loss", (hold) => hold.step(noop)],
     ["a cancellation", (hold) => delay(1, null, { signal: hold.lost })],
     ["an error that the loss has caused", (hold) => Promise.reject(new Error("query", { cause: hold.lost.reason }))],
+    ["hold.fail without an error", (hold) => hold.fail(null)],
   ])("does not log %s after a stop", async ([, finish]) => {
     expect(await stopped(finish)).toBeUndefined();
     expect(logged).toEqual([]);

@@ -41,7 +41,7 @@ export interface Hold {
    * so `if (hold.lost)` is always true. Check `hold.lost.aborted`.
    *
    * Each read of this property checks the clock, and after a pause waits for a renewal. A signal that was saved in a
-   * variable is only a notification: it is aborted when the event loop runs, and never fails a mutex.
+   * variable is only a notification: it is aborted when the event loop runs.
    */
   readonly lost: AbortSignal;
   /** Whether this partition of a share should move to another process. Return when convenient; it is not revoked. */

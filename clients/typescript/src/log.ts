@@ -25,7 +25,7 @@ export async function invoke(name: string, callback: () => unknown): Promise<boo
 
 /** The error may be a failed flush, or only a driver's term for the cancellation, so it changes no result. */
 export function logLateError(lock: string, error: unknown): void {
-  if (error === undefined || isCancellation(error)) return;
+  if (error === undefined || error === null || isCancellation(error)) return;
   log(`the work under ${lock} has failed after it was notified to stop:`, error);
 }
 
