@@ -2,7 +2,14 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { ActiveHold } from "../../clients/typescript/src/hold.ts";
-import { type Hold, LockLostError, run, schedule, withLock } from "../../clients/typescript/src/index.ts";
+import {
+  type Hold,
+  type LeaderHold,
+  LockLostError,
+  run,
+  schedule,
+  withLock,
+} from "../../clients/typescript/src/index.ts";
 import { FakeSidecar } from "../../clients/typescript/src/testing.ts";
 
 const noop = (): void => {};
@@ -51,7 +58,7 @@ describe("a mutex that is drained", () => {
 });
 
 describe("run", () => {
-  const stopped = (finish: (hold: Hold) => unknown): Promise<unknown> =>
+  const stopped = (finish: (hold: LeaderHold) => unknown): Promise<unknown> =>
     run(
       (hold) => {
         stop.abort();
@@ -60,7 +67,7 @@ describe("run", () => {
       { signal: stop.signal },
     );
 
-  it.for<[string, (hold: Hold) => unknown]>([
+  it.for<[string, (hold: LeaderHold) => unknown]>([
     ["the loss", (hold) => hold.step(noop)],
     ["a cancellation", (hold) => delay(1, null, { signal: hold.lost })],
     ["an error that the loss has caused", (hold) => Promise.reject(new Error("query", { cause: hold.lost.reason }))],
