@@ -4,6 +4,7 @@ import { connect } from "node:net";
 import { beforeEach, describe, expect, it, vi } from "vitest";
 import { TenureError } from "../../src/base/errors.ts";
 import { WAITER_NOTIFY_DELAY_MS, MAX_CLIENTS_PER_CONNECTION, MAX_LOCK_NAME_BYTES } from "../../src/base/limits.ts";
+import { missingProgram } from "../support/example-worker.ts";
 import { eventually, json, openRawConnection } from "../support/http.ts";
 import { startApiFixture } from "../support/lock-api.ts";
 import { suspendTimers } from "../support/suspend-timers.ts";
@@ -125,7 +126,8 @@ it.each(KINDS)("$kind is not granted without a client ID, because two processes 
   expect(locks.calls).toEqual([]);
 });
 
-it("advises a client ID that differs between the background workers of one script", async () => {
+it("advises a client ID that differs between the background workers of one script", async (context) => {
+  context.skip(missingProgram(["od", "tr"]) !== null, "needs od and tr");
   const { request: send } = await startApiFixture();
   const { error } = json(await send(put("/locks/a/leader"))) as { error: { message: string } };
   const advice = error.message.slice(error.message.lastIndexOf("ID="));
