@@ -30,8 +30,18 @@ function untilVoters(group: Group, check: (nodes: readonly string[]) => void): P
   return waitFor(checkVoters, WAIT_TIMEOUT_MS, 2_000);
 }
 
+/** Many pods that start together stall the machine. That stretches the lease for a minute, which slows any failover. */
+function untilNormalLease({ namespace }: Group, holder: Claim): Promise<void> {
+  const checkLease = async (): Promise<void> => {
+    const cluster = (await namespace.get(holder.name, "/cluster")) as ClusterResponse;
+    expect(cluster.currentLeaseDurationMs).toBe(cluster.leaseDurationMs);
+  };
+  return waitFor(checkLease, WAIT_TIMEOUT_MS, 2_000);
+}
+
 /** Halts the node until a pod elsewhere leads. */
 async function expectFailoverFrom(group: Group, holder: Claim, node: string): Promise<void> {
+  await untilNormalLease(group, holder);
   await machine("halt", node);
   try {
     const successor = await group.expectSuccessor(holder, FAILOVER_MS);
