@@ -14,7 +14,7 @@ x-sidecar-environment: &sidecar-environment
   TENURE_LOG_LEVEL: warn
 
 x-application: &application
-  image: python:3.13-slim
+  image: python:3.15-slim
   command: [python3, -u, /example/app.py]
   init: true
   environment:

@@ -1,7 +1,6 @@
 """No error disappears, work that was cut short never looks finished, and failed work gives up its lock."""
 
 import asyncio
-import sys
 import threading
 import unittest
 from concurrent.futures import Future
@@ -134,8 +133,6 @@ class EndingTest(unittest.IsolatedAsyncioTestCase):
         self.assertIs(logs.records[0].exc_info[1], error)
 
     def test_an_annotation_is_not_evaluated(self) -> None:
-        # Before Python 3.14, only a quoted annotation can name a type that has not been imported.
-        annotation = "Missing" if sys.version_info >= (3, 14) else "'Missing'"
-        exec(f"def work(hold: {annotation}, due: {annotation} = None): pass", names := {})
+        exec("def work(hold: Missing, due: Missing = None): pass", names := {})
         self.assertTrue(tenure.try_run("a", names["work"]))
         tenure.Scheduler().add("a", "@daily", names["work"])

@@ -40,7 +40,7 @@ def elect(
     max_hold: Duration | None = None,
     continuous: bool = False,
     url: str | None = None,
-) -> "Election":
+) -> Election:
     """Joins the leader election in the background, and returns immediately.
 
     The callbacks alternate strictly: `on_revoked` is called after `on_elected` has returned, and the lock is released

@@ -10,14 +10,13 @@ from contextlib import AbstractAsyncContextManager, ExitStack, asynccontextmanag
 from functools import cache, partial
 from importlib import import_module
 from inspect import isawaitable, iscoroutinefunction
-from typing import Any, TypeVar
+from typing import Any
 
 from . import _fence_sql as statements
 from ._errors import FenceError
 from ._fence_sql import MYSQL, POSTGRESQL, TRANSACTION_IN_PROGRESS, Dialect, code_of
 from ._reactor import logger
 
-T = TypeVar("T")
 Values = Mapping[str, object]
 Row = Sequence[Any]
 
@@ -37,7 +36,7 @@ _ENDED = (
 )
 
 
-def complete(coroutine: Coroutine[Any, Any, T]) -> T:
+def complete[T](coroutine: Coroutine[Any, Any, T]) -> T:
     """Runs a coroutine that never suspends."""
     try:
         coroutine.send(None)

@@ -3,8 +3,6 @@
 Members with a leading underscore are internal to this package, and require the mutex unless noted.
 """
 
-from __future__ import annotations
-
 import asyncio
 import signal
 import threading

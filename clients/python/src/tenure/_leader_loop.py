@@ -7,7 +7,6 @@ from collections.abc import Awaitable, Callable, Iterator
 from contextlib import contextmanager
 from functools import partial
 from inspect import iscoroutinefunction
-from typing import TypeVar
 
 from ._client import close_request, endpoint_for, make_spec, open_request
 from ._durations import Duration
@@ -22,10 +21,8 @@ from ._spec import Spec
 from ._stopping import runs, sigterm
 from ._waiting import block, checking_signals, suspend
 
-T = TypeVar("T")
 
-
-def run(
+def run[T](
     work: Callable[[Hold], T],
     *,
     lock: str | None = None,
@@ -88,7 +85,7 @@ def run(
             block(close_request(request, confirm=True))
 
 
-async def run_async(
+async def run_async[T](
     work: Callable[[AsyncHold], Awaitable[T]],
     *,
     lock: str | None = None,

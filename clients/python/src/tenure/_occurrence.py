@@ -16,7 +16,7 @@ class Occurrence(NamedTuple):
     is_manual: bool = False
 
     @staticmethod
-    def of_period(time_ms: int, period: float) -> "Occurrence":
+    def of_period(time_ms: int, period: float) -> Occurrence:
         period_ms = max(1, round(period * 1000))
         return Occurrence(time_ms // period_ms * period_ms, period, is_rounded=True)
 

@@ -40,7 +40,7 @@ _MIN_TIMERS_TO_COMPACT = 1024
 _FAILURE_DELAY = 0.1
 
 
-def caller_turn() -> "threading.RLock":
+def caller_turn() -> threading.RLock:
     """Take this before the mutex, so that the background thread competes with only one of a burst of callers."""
     # The first caller in the queue may be waiting for this thread.
     # Signal handlers run while the main thread waits, and may join a thread that needs its turn.

@@ -146,7 +146,7 @@ def _find_zone(name: str) -> tzinfo:
         return UTC
     try:
         return ZoneInfo(name)
-    except (LookupError, ValueError, OSError):
+    except LookupError, ValueError, OSError:
         for key in available_timezones():  # Like the sidecar, this ignores case.
             if key.lower() == name.lower():
                 return ZoneInfo(key)
@@ -191,7 +191,7 @@ class ActiveSchedule:
                     if request := self._open(run):
                         run_job(request, self._job.work, (self._due_time(run),), {})
 
-    def create_task(self) -> "asyncio.Task[None]":
+    def create_task(self) -> asyncio.Task[None]:
         task = asyncio.create_task(self._serve_async(), name=f"tenure {self._job.name}")
         # A `finally` block would not run in a task that is cancelled before it starts.
         task.add_done_callback(lambda _: self.end())

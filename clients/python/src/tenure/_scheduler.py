@@ -174,7 +174,7 @@ def _serve(active: ActiveSchedule) -> None:
         logger.error("a schedule has ended: %s", error)
 
 
-def _log_task_error(task: "asyncio.Task[None]") -> None:
+def _log_task_error(task: asyncio.Task[None]) -> None:
     with suppress(asyncio.CancelledError):
         if error := task.exception():
             logger.error("a schedule has ended: %s", error)

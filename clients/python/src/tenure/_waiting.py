@@ -11,13 +11,12 @@ from collections.abc import Callable, Generator, Iterator
 from contextlib import contextmanager, suppress
 from functools import partial
 from math import inf
-from typing import NamedTuple, TypeVar, cast
+from typing import NamedTuple, cast
 
 from ._fork import notice_fork
 from ._reactor import Timer, caller_turn, mutex, reactor
 from ._runtime import is_green_hub, monotonic
 
-T = TypeVar("T")
 Condition = Callable[[], object]
 
 
@@ -56,7 +55,7 @@ class Wait(NamedTuple):
     condition: Condition = lambda: True
 
 
-Operation = Generator[Wait, None, T]
+type Operation[T] = Generator[Wait, None, T]
 
 
 def until(notifier: Notifier, condition: Condition, deadline: float = inf) -> Operation[bool]:
@@ -73,7 +72,7 @@ def until(notifier: Notifier, condition: Condition, deadline: float = inf) -> Op
 _SIGNAL_CHECK_INTERVAL = 0.2
 
 
-def _acquire_by(gate: "threading.Lock", deadline: float) -> bool:
+def _acquire_by(gate: threading.Lock, deadline: float) -> bool:
     longest = _SIGNAL_CHECK_INTERVAL if threading.current_thread() is threading.main_thread() else threading.TIMEOUT_MAX
     while not gate.acquire(timeout=max(0, min(deadline - monotonic(), longest))):
         if monotonic() >= deadline:
@@ -116,7 +115,7 @@ def can_block() -> bool:
     return not mutex._is_owned() and not is_green_hub()  # type: ignore[attr-defined]
 
 
-def block(operation: Operation[T]) -> T:
+def block[T](operation: Operation[T]) -> T:
     notice_fork()
     while True:
         with caller_turn(), mutex:
@@ -136,7 +135,7 @@ def block(operation: Operation[T]) -> T:
                     notifier.unsubscribe(gate.release)
 
 
-async def suspend(operation: Operation[T], *, shield: bool = False, is_idle: bool = False) -> T:
+async def suspend[T](operation: Operation[T], *, shield: bool = False, is_idle: bool = False) -> T:
     """With `shield`, a cancellation is raised only after the operation has completed.
 
     With `is_idle`, it sets no timer in the background thread, which would then keep waking up to detect pauses.
