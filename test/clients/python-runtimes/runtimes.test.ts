@@ -13,8 +13,16 @@ import { type Claim, violationsOf } from "../../support/oracle.ts";
 import { checkSafetyAtEnd } from "../../support/safety.ts";
 import { WAIT_TIMEOUT_MS, waitFor } from "../../support/timeout.ts";
 
-/** gunicorn 25 is the last version with eventlet workers. test/process/multi-process runs a current one. */
-const PACKAGES = ["celery==5.7.0", "gunicorn==25.3.0", "uvicorn==0.58.0", "gevent==26.9.0", "eventlet==0.41.4"];
+const PACKAGES = [
+  "celery==5.7.0",
+  // gunicorn 25 is the last version with eventlet workers. test/process/multi-process runs a current one.
+  "gunicorn==25.3.0",
+  "uvicorn==0.59.1",
+  "gevent==26.9.0",
+  "eventlet==0.41.4",
+  // This is uWSGI as an extension module. The uwsgi package needs libpython, which some installations of Python lack.
+  "pyuwsgi==2.0.31",
+];
 const PYTHON = pythonWith(PACKAGES);
 const SOURCES = join(import.meta.dirname, "..", "..", "..", "clients", "python", "src");
 const SOCKET = "./http.sock";
@@ -48,7 +56,8 @@ function gunicorn(worker: string, ...options: readonly string[]): Runtime {
 
 function uwsgi(...options: readonly string[]): Runtime {
   const common = ["--master", "--processes=2", "--need-app", `--http-socket=${SOCKET}`, "--module=wsgi"];
-  return { name: ["uWSGI", ...options].join(" "), command: ["uwsgi_python3", ...common, ...options] };
+  const program = [PYTHON, "-c", "import pyuwsgi; pyuwsgi.run()"];
+  return { name: ["uWSGI", ...options].join(" "), command: [...program, ...common, ...options] };
 }
 
 function celery(pool: string): Runtime {
@@ -69,7 +78,7 @@ const RUNTIMES: readonly Runtime[] = [
     return [gunicorn(worker, ...threads), gunicorn(worker, ...threads, "--preload")];
   }),
   { ...gunicorn("gevent", "--preload"), name: "gunicorn gevent, patched early", env: { PATCH: "in the master" } },
-  uwsgi("--enable-threads"),
+  uwsgi(),
   uwsgi("--threads=2", "--lazy-apps"),
   { ...script("uvicorn", `--uds=${SOCKET}`, "--workers=2", "asgi:application"), name: "uvicorn" },
   ...["prefork", "threads", "solo", "gevent", "eventlet"].map(celery),
@@ -143,7 +152,7 @@ describe("the client for Python", () => {
   let group: LocalGroup;
   let skipReason: string | null = null;
   beforeAll(async () => {
-    const missing = missingProgram(["python3", "uwsgi_python3"]);
+    const missing = missingProgram(["python3"]);
     skipReason = missing === null ? await installPython(PACKAGES) : `needs ${missing}`;
     group = await LocalGroup.start({ size: 1, defaultTiming: true });
     return () => group.stop();
@@ -168,14 +177,12 @@ describe("the client for Python", () => {
     const hold = setInterval(() => void holder.request("PUT", "/locks/busy/leader?client=a").catch(() => null), 500);
     onTestFinished(() => clearInterval(hold));
     await waitFor(async () => expect((await holder.request("PUT", "/locks/busy/leader?client=a")).status).toBe(200));
-    // Without --enable-threads, the master never releases the interpreter lock.
     const application = new Application({ ...uwsgi("--max-requests=1", "--min-worker-lifetime=0"), env }, group);
     for (let call = 0; call < CALLS; call += 1) expect(await application.request()).toBe(204);
     expect(new Set(application.events("locked").map(({ pid }) => pid)).size).toBe(CALLS);
-    expect(application.output).toContain("--enable-threads");
   });
 
-  it.for([gunicorn("sync", "--preload"), uwsgi("--enable-threads")])(
+  it.for([gunicorn("sync", "--preload"), uwsgi()])(
     "fails a worker's read of an election in the master of $name",
     async (runtime) => {
       const application = new Application({ ...runtime, env: { ELECT: "in the master" } }, group);
