@@ -16,8 +16,9 @@ const CREATE_ENVIRONMENT = `import os, pip, sys, sysconfig, venv
 venv.create(sys.argv[1], symlinks=True)
 os.symlink(pip.__path__[0], os.path.join(sysconfig.get_path("purelib", "venv", {"base": sys.argv[1]}), "pip"))`;
 
+/** The name includes the project's Python version, so that a cached environment of another version is not used. */
 const environmentOf = (packages: readonly string[]): string =>
-  join(TOOLS, ["python", ...packages].join("-").replaceAll("==", "-"));
+  join(TOOLS, ["python3.15", ...packages].join("-").replaceAll("==", "-"));
 
 /** Returns the interpreter of the environment that has these packages. */
 export function pythonWith(packages: readonly string[]): string {

@@ -10,11 +10,11 @@ const ROOT = join(import.meta.dirname, "..", "..");
 const CONFIG = "clients/python/pyproject.toml";
 const SOURCES = "clients/python/src";
 const PACKAGES = [
-  "ruff==0.17.8",
+  "ruff==0.17.9",
   "mypy==2.5.0",
   "celery==5.7.0",
   "apscheduler==3.11.4",
-  "sqlalchemy==2.1.10",
+  "sqlalchemy==2.1.11",
   "freezegun==1.5.5",
   "time-machine==3.6.0",
 ];

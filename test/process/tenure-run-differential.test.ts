@@ -10,16 +10,18 @@ import { get, type IncomingMessage } from "node:http";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { installPython, pythonWith } from "../../scripts/python.ts";
 import { missingProgram } from "../support/example-worker.ts";
 import { LocalGroup } from "../support/local-group.ts";
 import { waitFor } from "../support/timeout.ts";
 import { Container, hasNamespaces, type Setting, type Spec } from "./support/container.ts";
 import { freePort } from "./support/free-port.ts";
+import { WORKER_PACKAGES } from "./support/python-packages.ts";
 import { NEEDS } from "./support/tenure-run.ts";
 
 const run = promisify(execFile);
 const [POSTGRES = ""] = globSync("/usr/lib/postgresql/*/bin").toSorted().toReversed();
-const missing = missingProgram(["nginx", "/usr/bin/celery", "pgrep", "nsenter", `${POSTGRES}/postgres`]);
+const missing = missingProgram(["nginx", "python3", "pgrep", "nsenter", `${POSTGRES}/postgres`]);
 const needs = hasNamespaces
   ? NEEDS || (missing === null ? "" : ` (needs ${missing})`)
   : " (needs root to create namespaces)";
@@ -152,12 +154,15 @@ describe.skipIf(needs !== "")(`a program with and without tenure-run${needs}`, (
     expect(observed).toEqual({ status: 5, events: ["postStart", "preStop", "main SIGUSR1"] });
   });
 
-  it("lets Celery finish its task, without a stop signal", async () => {
+  it("lets Celery finish its task, without a stop signal", async (context) => {
+    const skipReason = await installPython(WORKER_PACKAGES);
+    context.skip(skipReason !== null, skipReason ?? "");
+    const python = pythonWith(WORKER_PACKAGES);
     const observed = await compare(async (container) => {
       container.write("tasks.py", TASKS);
       const quiet = ["--without-mingle", "--without-gossip", "--without-heartbeat"];
       await container.start({
-        command: ["/usr/bin/python3", "-m", "celery", "-A", "tasks", "worker", "--concurrency=1", ...quiet],
+        command: [python, "-m", "celery", "-A", "tasks", "worker", "--concurrency=1", ...quiet],
       });
       await container.untilLine("events", "started");
       await container.stop();

@@ -7,7 +7,7 @@ import { ROOT } from "../../scripts/release/names.ts";
 import { installPython, pythonWith } from "../../scripts/python.ts";
 import { createTemporaryDirectory } from "../support/temporary-directory.ts";
 
-const PACKAGES = ["zizmor==1.33.1"];
+const PACKAGES = ["zizmor==1.34.0"];
 
 /** Returns the findings, or null if there are none. */
 function audit(path: string): string | null {

@@ -69,7 +69,7 @@ const PYTHON_PACKAGES = [
   "apscheduler==3.11.4",
   "freezegun==1.5.5",
   "time-machine==3.6.0",
-  "sqlalchemy==2.1.10",
+  "sqlalchemy==2.1.11",
 ];
 
 function execute({ root, env, signal }: Workspace, program: string, ...args: readonly string[]): Promise<Execution> {
