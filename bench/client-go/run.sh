@@ -9,8 +9,7 @@ machine=$project/test/cluster/machine
 work=$(mktemp -d)
 trap 'rm -r "$work"' EXIT
 
-# client-go needs a newer Go than the rest of the project, which the go command downloads if necessary.
-GOTOOLCHAIN=auto CGO_ENABLED=0 go -C "$here/worker" build -buildvcs=false -trimpath -ldflags='-s -w' -o "$work/worker" .
+CGO_ENABLED=0 go -C "$here/worker" build -buildvcs=false -trimpath -ldflags='-s -w' -o "$work/worker" .
 "$machine/image.sh" worker:1 "$work/worker" >"$work/worker.tar"
 
 trap '"$machine/cluster" down; rm -r "$work"' EXIT

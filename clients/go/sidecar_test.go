@@ -29,9 +29,7 @@ func TestSidecarSerializesConcurrentCallers(t *testing.T) {
 	var holders, lastToken atomic.Int64
 	var callers sync.WaitGroup
 	for range 8 {
-		callers.Add(1)
-		go func() {
-			defer callers.Done()
+		callers.Go(func() {
 			for range 20 {
 				hold, err := lock.Acquire(ctx)
 				if err != nil {
@@ -45,7 +43,7 @@ func TestSidecarSerializesConcurrentCallers(t *testing.T) {
 				holders.Add(-1)
 				_ = hold.Release() // An overloaded machine may cause a loss, which is not under test.
 			}
-		}()
+		})
 	}
 	callers.Wait()
 }

@@ -1,6 +1,6 @@
 module jobs
 
-go 1.22
+go 1.27
 
 require (
 	example.com/tenure/clients/go/gocron v0.18.0

@@ -1,5 +1,5 @@
 # An image for the consumer, the schedule and the hot standby. Build the sidecar's image first.
-FROM golang:1.26 AS supercronic
+FROM golang:1.27 AS supercronic
 RUN CGO_ENABLED=0 go install github.com/aptible/supercronic@v0.2.48
 
 FROM debian:12-slim

@@ -1,6 +1,6 @@
 module example.com/tenure/bench/load
 
-go 1.26.0
+go 1.27
 
 require (
 	example.com/tenure/clients/go v0.0.0

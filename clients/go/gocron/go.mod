@@ -1,6 +1,6 @@
 module example.com/tenure/clients/go/gocron
 
-go 1.22
+go 1.27
 
 require (
 	example.com/tenure/clients/go v0.18.0

@@ -12,7 +12,7 @@ import type { Sidecar } from "../../support/sidecar.ts";
 function buildClients(directory: string): Readonly<Record<string, readonly string[]>> {
   const cwd = import.meta.dirname;
   execFileSync("go", ["build", "-buildvcs=false", "-o", directory, "."], { cwd });
-  execFileSync("javac", ["-Xlint:all", "-Werror", "-d", directory, "Poll.java"], { cwd });
+  execFileSync("javac", ["--release", "25", "-Xlint:all", "-Werror", "-d", directory, "Poll.java"], { cwd });
   const java = ["java", "-XX:TieredStopAtLevel=1", "-cp", directory, "Poll"];
   const node = (get: string): readonly string[] => [
     process.execPath,

@@ -119,8 +119,7 @@ func (a *httpAction) check(ctx context.Context) error {
 
 // withoutURL keeps a query, which can contain a secret, out of the log.
 func withoutURL(err error) error {
-	var failure *url.Error
-	if errors.As(err, &failure) {
+	if failure, ok := errors.AsType[*url.Error](err); ok {
 		return failure.Err
 	}
 	return err
@@ -137,10 +136,8 @@ func (a *grpcAction) check(ctx context.Context) error {
 		return err
 	}
 	request.Header = http.Header{"Content-Type": {"application/grpc"}, "Te": {"trailers"}, "User-Agent": {probeUserAgent}}
-	transport, err := cleartextHTTP2()
-	if err != nil {
-		return err
-	}
+	transport := &http.Transport{DisableKeepAlives: true, DisableCompression: true, Protocols: new(http.Protocols)}
+	transport.Protocols.SetUnencryptedHTTP2(true)
 	defer transport.CloseIdleConnections()
 	response, err := transport.RoundTrip(request)
 	if err != nil {

@@ -145,8 +145,7 @@ func (p *probe) validateHandler(namedPorts map[string]string) error {
 	case p.TCPSocket != nil:
 		return p.TCPSocket.resolve(namedPorts)
 	case p.GRPC != nil:
-		_, err := cleartextHTTP2()
-		return cmp.Or(err, p.GRPC.resolve(namedPorts))
+		return p.GRPC.resolve(namedPorts)
 	case len(p.Exec.Command) == 0:
 		return errors.New("exec.command is empty")
 	}

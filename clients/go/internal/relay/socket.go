@@ -68,6 +68,8 @@ func (l *listener) openLocked() error {
 		return nil
 	}
 	config := net.ListenConfig{KeepAlive: -1, Control: enableKeepAlive}
+	// Go listens with Multipath TCP by default, but the relay relies on the socket options and states of plain TCP.
+	config.SetMultipathTCP(false)
 	socket, err := config.Listen(context.Background(), "tcp", l.address)
 	if err != nil {
 		return err

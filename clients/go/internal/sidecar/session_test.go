@@ -39,11 +39,7 @@ func TestARenewalPassesTheCallsThatAreQueued(t *testing.T) {
 	s.callerMu.Lock()
 	var callers sync.WaitGroup
 	for _, call := range calls {
-		callers.Add(1)
-		go func() {
-			defer callers.Done()
-			call()
-		}()
+		callers.Go(call)
 	}
 	for end := time.Now().Add(20 * time.Second); blockedGoroutines() < len(calls); time.Sleep(time.Millisecond) {
 		if time.Now().After(end) {

@@ -57,8 +57,7 @@ func TestFailsIfTheTransactionEndsInTheFunction(t *testing.T) {
 				for _, step := range fields[3:] {
 					switch verb, statement, _ := strings.Cut(step, " "); verb {
 					case "rival":
-						rivals.Add(1)
-						go func() { defer rivals.Done(); _, _ = f.db.Exec(statement) }()
+						rivals.Go(func() { _, _ = f.db.Exec(statement) })
 					case "run", "fail", "try":
 						if _, err := tx.Exec(statement); verb != "try" && (err != nil) != (verb == "fail") {
 							t.Errorf("%s: got %v", step, err)

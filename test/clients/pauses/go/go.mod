@@ -1,6 +1,6 @@
 module example.com/tenure/test/clients/pauses
 
-go 1.22
+go 1.27
 
 require example.com/tenure/clients/go v0.0.0
 
