@@ -10,26 +10,26 @@ import { promisify } from "node:util";
 
 const ROOT = join(import.meta.dirname, "..", "..");
 const CACHE = join(ROOT, ".cache", "java");
-const COPY_DEPENDENCIES = "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies";
+const COPY_DEPENDENCIES = "org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies";
 
 /** The compiler and the test programs run for only a few seconds, so these options minimize the startup time. */
 export const JVM_OPTIONS = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:-UsePerfData"];
-const COMPILER_OPTIONS = ["--release", "17", "-encoding", "UTF-8", "-proc:none", "-XDstringConcat=inline"];
+const COMPILER_OPTIONS = ["--release", "25", "-XDstringConcat=inline"];
 export const JAVAC_OPTIONS = [...JVM_OPTIONS.map((option) => `-J${option}`), ...COMPILER_OPTIONS];
 
-export const JUNIT = "org.junit.platform:junit-platform-console-standalone:1.12.2";
+export const JUNIT = "org.junit.platform:junit-platform-console-standalone:6.1.3";
 /** The dependencies of the library's JUnit tests. */
 export const SPRING_AND_JUNIT = [
-  "net.javacrumbs.shedlock:shedlock-spring:7.9.0",
-  "org.springframework.boot:spring-boot-starter-webmvc:4.0.7",
-  "org.springframework:spring-tx:7.0.8",
+  "net.javacrumbs.shedlock:shedlock-spring:7.12.0",
+  "org.springframework.boot:spring-boot-starter-webmvc:4.2.1",
+  "org.springframework:spring-tx:7.1.1",
   JUNIT,
 ];
 /** The Spring module is compiled against these too, but must run without them. */
 export const OPTIONAL_SPRING = [
-  "org.springframework.boot:spring-boot-actuator:4.0.7",
-  "org.springframework.integration:spring-integration-core:7.0.5",
-  "org.springframework:spring-test:7.0.8",
+  "org.springframework.boot:spring-boot-actuator:4.2.1",
+  "org.springframework.integration:spring-integration-core:7.2.1",
+  "org.springframework:spring-test:7.1.1",
 ];
 
 function entryFor(inputs: unknown): string {

@@ -14,10 +14,7 @@
     </license>
   </licenses>
   <properties>
-    <!-- Maven before 3.9 knows no release. -->
-    <maven.compiler.source>17</maven.compiler.source>
-    <maven.compiler.target>17</maven.compiler.target>
-    <maven.compiler.release>17</maven.compiler.release>
+    <maven.compiler.release>25</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <!-- The Javadoc plugin reads this property. -->
     <excludePackageNames>tenure.internal</excludePackageNames>
@@ -26,7 +23,7 @@
     <plugins>
       <plugin>
         <artifactId>maven-jar-plugin</artifactId>
-        <version>3.4.2</version>
+        <version>3.5.1</version>
         <configuration>
           <archive>
             <manifestEntries>

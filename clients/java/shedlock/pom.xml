@@ -14,10 +14,7 @@
     </license>
   </licenses>
   <properties>
-    <!-- Maven before 3.9 knows no release. -->
-    <maven.compiler.source>17</maven.compiler.source>
-    <maven.compiler.target>17</maven.compiler.target>
-    <maven.compiler.release>17</maven.compiler.release>
+    <maven.compiler.release>25</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <!-- The Javadoc plugin reads this property. -->
     <excludePackageNames>tenure.shedlock.internal</excludePackageNames>
@@ -32,7 +29,7 @@
     <dependency>
       <groupId>net.javacrumbs.shedlock</groupId>
       <artifactId>shedlock-core</artifactId>
-      <version>7.9.0</version>
+      <version>7.12.0</version>
       <scope>provided</scope>
     </dependency>
   </dependencies>
@@ -40,7 +37,7 @@
     <plugins>
       <plugin>
         <artifactId>maven-jar-plugin</artifactId>
-        <version>3.4.2</version>
+        <version>3.5.1</version>
         <configuration>
           <archive>
             <manifestEntries>

@@ -22,7 +22,7 @@ final class BankWorker {
         String address = "//127.0.0.1:" + System.getenv("DATABASE_PORT");
         String url = System.getenv("DATABASE").equals("PostgreSQL")
                 ? "jdbc:postgresql:" + address + "/postgres?user=postgres&sslmode=disable"
-                : "jdbc:mariadb:" + address + "/test?user=root";
+                : "jdbc:mariadb:" + address + "/test?user=root&sslMode=disable";
         while (true) {
             Connection connection = DriverManager.getConnection(url);
             try (connection) {

@@ -75,7 +75,7 @@ final class BurstTest {
 
     private static ThreadInfo infoOf(Thread thread) {
         assertTrue(thread.isAlive());
-        return ManagementFactory.getThreadMXBean().getThreadInfo(thread.getId(), 1);
+        return ManagementFactory.getThreadMXBean().getThreadInfo(thread.threadId(), 1);
     }
 
     private static Object soleSession() throws ReflectiveOperationException {

@@ -14,9 +14,9 @@ import { prepareEndings } from "./endings.ts";
 
 const ROOT = join(import.meta.dirname, "..", "..", "..");
 const DEPENDENCIES = [
-  "org.postgresql:postgresql:42.7.7",
-  "org.mariadb.jdbc:mariadb-java-client:3.5.3",
-  "com.zaxxer:HikariCP:6.3.0",
+  "org.postgresql:postgresql:42.7.15",
+  "org.mariadb.jdbc:mariadb-java-client:4.0.0",
+  "com.zaxxer:HikariCP:7.1.0",
   JUNIT,
 ];
 
@@ -25,7 +25,7 @@ export function springWithHibernate(spring: string, hibernate: string): readonly
   return [...modules, `org.hibernate.orm:hibernate-core:${hibernate}`];
 }
 
-export const DEFAULT_FRAMEWORKS = springWithHibernate("7.0.8", "7.1.8.Final");
+export const DEFAULT_FRAMEWORKS = springWithHibernate("7.1.1", "7.4.18.Final");
 
 const SOURCES = [
   "clients/java/client/src/main/**/*.java",
@@ -47,7 +47,8 @@ export const missing = missingProgram(["javac", "mvn"]) ?? missingPostgres() ?? 
 /** The options remove the drivers' limits on connecting, such as 5 s for PostgreSQL's response to a request for TLS. */
 function urlOf(server: Postgres | MariaDb, pooler?: PgBouncer): string {
   if (server instanceof MariaDb) {
-    return `jdbc:mariadb://${server.host}:${server.port}/${server.database}?user=${server.user}&connectTimeout=0`;
+    const options = `user=${server.user}&sslMode=disable&connectTimeout=0`;
+    return `jdbc:mariadb://${server.host}:${server.port}/${server.database}?${options}`;
   }
   const options = `user=postgres&sslmode=disable&connectTimeout=0${pooler === undefined ? "" : "&prepareThreshold=0"}`;
   return `jdbc:postgresql://127.0.0.1:${(pooler ?? server).port}/postgres?${options}`;

@@ -15,10 +15,10 @@ import { Application, duringTask, failureOfTests, LINT, STARTER } from "./applic
 
 const VERSIONS = [
   { boot: "3.5.7", junit: "1.12.2", integration: "6.5.2", kafka: "org.springframework.kafka:spring-kafka:3.3.10" },
-  { boot: "4.0.7", junit: "6.0.3", integration: "7.0.5", kafka: `${STARTER}-kafka:4.0.7` },
+  { boot: "4.2.1", junit: "6.1.3", integration: "7.2.1", kafka: `${STARTER}-kafka:4.2.1` },
 ];
-const ACTIVEMQ = "org.apache.activemq:activemq-broker:6.1.7";
-const BROKERS = ["org.springframework.kafka:spring-kafka-test:4.0.6", ACTIVEMQ];
+const ACTIVEMQ = "org.apache.activemq:activemq-broker:6.4.1";
+const BROKERS = ["org.springframework.kafka:spring-kafka-test:4.2.1", ACTIVEMQ];
 
 const LISTENERS = [
   {

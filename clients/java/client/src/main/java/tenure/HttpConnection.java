@@ -15,7 +15,7 @@ import tenure.internal.Clock;
 
 /**
  * One persistent HTTP connection, whose closure signals to the sidecar that its client is gone. The JDK's HTTP client
- * is unsuitable because it pools connections and, before Java 21, cannot close them on demand.
+ * is unsuitable because it pools connections, and can close them only by shutting down the whole client.
  */
 final class HttpConnection implements AutoCloseable {
     /** How long a response may take, in addition to the wait of a long poll. */

@@ -12,7 +12,7 @@ import org.springframework.scheduling.config.ScheduledTaskRegistrar;
 /**
  * Declare this class as a bean to pass the due time of every {@code @Scheduled} task with a cron expression or a fixed
  * rate to the ShedLock provider. The group then starts each occurrence once, however late a pod reaches it. In
- * ShedLock's default mode, the group also records whether a task succeeded. Requires Spring 6.1 or later.
+ * ShedLock's default mode, the group also records whether a task succeeded.
  *
  * <p>The tasks still run on the application's own scheduler, including one that another SchedulingConfigurer sets.
  * Both of ShedLock's intercept modes are supported.
@@ -54,7 +54,7 @@ public final class DueTimeConfigurer implements SchedulingConfigurer, BeanFactor
     private void install(ScheduledTaskRegistrar registrar) {
         TaskScheduler scheduler = registrar.getScheduler();
         if (scheduler == null) {
-            throw new IllegalStateException("tenure: DueTimeConfigurer requires Spring 6.1 or later, and other "
+            throw new IllegalStateException("tenure: DueTimeConfigurer requires Spring 6.2.5 or later, and other "
                     + "configurers must not set the scheduler to null");
         }
         LockedMethods.advise(beans);

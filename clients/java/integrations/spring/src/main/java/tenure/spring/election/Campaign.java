@@ -61,7 +61,6 @@ final class Campaign {
     }
 
     void start() {
-        ScheduledRuns.warnIfUnsupported(context);
         // The first election is created in this thread, so that it uses the same fake as the watch.
         Election first = elect();
         Thread thread = new Thread(() -> run(first), "tenure-campaign");

@@ -32,7 +32,6 @@ final class OverlappingRuns implements SchedulingConfigurer {
 
     @Override
     public void configureTasks(ScheduledTaskRegistrar registrar) {
-        if (!ScheduledRuns.IS_SUPPORTED) return;
         ReactiveRuns.record(registrar, running);
         AsyncRuns.record(beans, running);
 

@@ -1,6 +1,5 @@
 package tenure.spring.election;
 
-import java.lang.System.Logger.Level;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -11,33 +10,24 @@ import org.springframework.scheduling.config.ScheduledTask;
 import org.springframework.scheduling.config.ScheduledTaskHolder;
 import org.springframework.scheduling.config.Task;
 import org.springframework.scheduling.config.TaskExecutionOutcome;
-import org.springframework.util.ClassUtils;
 
 /**
  * The runs of scheduled methods that were in progress at one moment. A lifecycle phase cannot replace this: a handover
  * stops no scheduler, and a scheduler with virtual threads or {@code await-termination} does not wait in its phase.
  */
 final class ScheduledRuns {
-    static final boolean IS_SUPPORTED = ClassUtils.hasMethod(Task.class, "getLastExecutionOutcome");
-
     private final Map<Task, TaskExecutionOutcome> running = new HashMap<>();
     private final Map<Object, Run> overlapping = new HashMap<>();
     private OverlappingRuns recorder;
 
     ScheduledRuns(ConfigurableApplicationContext context) {
-        if (!IS_SUPPORTED || !context.isActive()) return;
+        if (!context.isActive()) return;
         for (Task task : tasksOf(context)) {
             TaskExecutionOutcome outcome = task.getLastExecutionOutcome();
             if (outcome.status() == TaskExecutionOutcome.Status.STARTED) running.put(task, outcome);
         }
         recorder = (OverlappingRuns) context.getBeanFactory().getSingleton(OverlappingRuns.class.getName());
         if (recorder != null) overlapping.putAll(recorder.running);
-    }
-
-    static void warnIfUnsupported(ConfigurableApplicationContext context) {
-        if (IS_SUPPORTED || tasksOf(context).isEmpty()) return;
-        Campaign.LOG.log(Level.WARNING, "tenure: this version of Spring does not report which scheduled methods are "
-                + "running, so leadership can move during one. Upgrade to Spring Boot 3.4 or later");
     }
 
     List<String> unfinished(boolean includesAsync) {
