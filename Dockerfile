@@ -3,12 +3,12 @@
 #
 #   docker build --build-arg VERSION=0.18.0 --build-arg REVISION="$(git rev-parse HEAD)" -t tenure:0.18.0 .
 #
-# RUNTIME_IMAGE can be any image with Node 24 on its PATH or in /nodejs/bin, as in distroless images. BUILD_IMAGE needs
-# Node 24 with npm, and GO_IMAGE needs Go 1.22 or later. A release needs a digest for all three, which
+# RUNTIME_IMAGE can be any image with Node 26 on its PATH or in /nodejs/bin, as in distroless images. BUILD_IMAGE needs
+# Node 26 with npm, and GO_IMAGE needs Go 1.27 or later. A release needs a digest for all three, which
 # `npm run base-images -- --write` adds or updates.
-ARG BUILD_IMAGE=node:24-bookworm-slim
-ARG GO_IMAGE=golang:1.26-bookworm
-ARG RUNTIME_IMAGE=gcr.io/distroless/nodejs24-debian13:nonroot
+ARG BUILD_IMAGE=node:26-trixie-slim
+ARG GO_IMAGE=golang:1.27-trixie
+ARG RUNTIME_IMAGE=gcr.io/distroless/nodejs26-debian13:nonroot
 
 FROM ${RUNTIME_IMAGE} AS runtime
 

@@ -11,7 +11,7 @@ for (const name of readdirSync(directory)) {
     // tsc keeps the extension ".ts" in these imports, which TypeScript 4 cannot resolve.
     writeFileSync(file, text.replaceAll(/(from "\.\/[\w-]+)\.ts"/gu, '$1.js"'));
   } else if (name.endsWith(".js")) {
-    // An ESM bundle has no `require`. Node has `getBuiltinModule` since version 20.16.
-    writeFileSync(file, text.replaceAll(/require\(("node:[\w/]+")\)/gu, "(process.getBuiltinModule?.($1) ?? $&)"));
+    // An ESM bundle has no `require`.
+    writeFileSync(file, text.replaceAll(/require\(("node:[\w/]+")\)/gu, "process.getBuiltinModule($1)"));
   }
 }

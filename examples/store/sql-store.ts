@@ -1,5 +1,5 @@
 /**
- * A table that rejects stale fencing tokens, using the SQLite module of Node 24. One statement performs both the check
+ * A table that rejects stale fencing tokens, using the SQLite module of Node.js. One statement performs both the check
  * and the write; if it changes no row, the token was stale. To protect several rows, keep the token in a separate
  * table; see fence.sql.
  */

@@ -1,5 +1,5 @@
 /**
- * A web service that only the leader serves, in TypeScript for Node 24 with no dependencies. The leader Service routes
+ * A web service that only the leader serves, in TypeScript for Node 26 with no dependencies. The leader Service routes
  * requests to this pod while it holds the lock.
  *
  * TENURE_URL is the address of the sidecar's lock API.

@@ -2,7 +2,7 @@
  * The contract of src/ports/storage.ts, run against the disk and the in-memory fake. test/unit/adapters/storage covers
  * the files and their format.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { AssertionError } from "../../src/base/assert.ts";
 import { logIndex } from "../../src/base/types.ts";
@@ -98,7 +98,7 @@ function describeStorage(name: string, createFixture: () => Promise<StorageFixtu
 
     it("keeps any sequence of appends and snapshots", async () => {
       await fc.assert(
-        fc.asyncProperty(fc.array(anyMove, { maxLength: 12 }), fc.boolean(), async (moves, crashes) => {
+        fc.property(fc.array(anyMove, { maxLength: 12 }), fc.boolean(), async (moves, crashes) => {
           const other = await createFixture();
           try {
             const storage = await other.open(observer);

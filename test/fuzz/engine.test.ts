@@ -3,7 +3,7 @@ import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { bytesMutator } from "./engine/bytes.ts";
 import { fuzz, type Result } from "./engine/loop.ts";
@@ -68,8 +68,8 @@ describe("fuzz", () => {
 });
 
 describe("the corpus file format", () => {
-  it("round-trips every byte", () => {
-    fc.assert(
+  it("round-trips every byte", async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 60 }), (bytes) => {
         const line = toLine(Buffer.from(bytes));
         expect(line).toMatch(/^(?:[!-~](?:[ -~]*[!-~])?)?$/u);

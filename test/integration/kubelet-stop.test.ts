@@ -2,7 +2,7 @@
  * Pods that get SIGTERM and only 2 s to run, as a native sidecar does after an eviction, or after an application that
  * has used its whole grace period. Set FUZZ_SEED to try other schedules.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { MAX_WAIT_MS } from "../simulation/episodes/kubelet-stop.ts";
 import { MAX_SURVIVAL_MS } from "../simulation/engine/machine.ts";
@@ -51,7 +51,7 @@ function schedules(size: number) {
 
 describe.each([1, 2, 3, 5])("a group of %i whose applications work until they are killed", (size) => {
   it("is replaced within 20 s or four leases, and repeats no job", async () => {
-    const property = fc.asyncProperty(schedules(size), async (schedule) => {
+    const property = fc.property(schedules(size), async (schedule) => {
       const { leaseMs, isStretched, order, mode, apiLatencyMs, syncMs } = schedule;
       const jobs = await JobPods.start(size, withDefaults(leaseMs));
       const { world, byRole } = jobs;

@@ -1,7 +1,7 @@
 /** A holder's long poll with `after`, through the shipped handler. */
 import { EventEmitter } from "node:events";
 import type { ServerResponse } from "node:http";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { handleLeaderPoll } from "../../src/adapters/api/long-poll.ts";
 import { createWaiters } from "../../src/adapters/api/waiters.ts";
@@ -102,7 +102,7 @@ describe("a holder's long poll", () => {
       aheadMs: duration(3_000),
       pauseMs: duration(500),
     });
-    const property = fc.asyncProperty(conditions, async ({ sidecarRate, clientRate, transitMs, aheadMs, pauseMs }) => {
+    const property = fc.property(conditions, async ({ sidecarRate, clientRate, transitMs, aheadMs, pauseMs }) => {
       machine.clock.setRate(sidecarRate, world.clock.nowMs);
       machine.clockChanged();
       const sentMs = world.clock.nowMs;

@@ -2,7 +2,7 @@
  * Raft paper (extended version, 2014): the follower's side of log replication (section 5.3, figures 6 and 7), and
  * crashes and repeated requests (section 5.5). Each test checks one statement.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import type { Effects } from "../../src/core/raft/effect.ts";
 import { Cluster } from "../support/cluster.ts";
@@ -158,10 +158,10 @@ describe("figure 7", () => {
 });
 
 describe("5.3 backtracking", () => {
-  it("5.3: a leader finds the last matching entry with at most one rejection per term in the follower's log", () => {
+  it("5.3: a leader finds the last matching entry with at most one rejection per term in the follower's log", async () => {
     const terms = fc.array(fc.integer({ min: 1, max: 6 }), { maxLength: 12 });
     const sortedTerms = terms.map((all) => all.toSorted((a, b) => a - b));
-    fc.assert(
+    await fc.assert(
       fc.property(sortedTerms, sortedTerms, (ours, theirs) => {
         // Make the logs satisfy log matching: entries with equal index and term have equal prefixes.
         const shared = ours.findIndex((entryTerm, at) => entryTerm !== theirs[at]);

@@ -2,7 +2,7 @@
  * Raft paper (extended version, 2014), section 5.4: safety. Each test checks one statement. test/transcript/scripts
  * also walks through figures 8 and 9 step by step.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { Cluster } from "../support/cluster.ts";
 import { hardStateOf, logOf, noop, release, termsOf } from "../support/entries.ts";
@@ -42,10 +42,10 @@ describe("5.4.1 election restriction", () => {
     expect(only(node.receive(2, voteRequest(7, 2, 3)), "voteReply").granted).toBe(true);
   });
 
-  it("5.4.1: any two logs are compared by last term first and by length second", () => {
+  it("5.4.1: any two logs are compared by last term first and by length second", async () => {
     const terms = fc.array(fc.integer({ min: 1, max: 4 }), { maxLength: 6 });
     const sortedTerms = terms.map((all) => all.toSorted((a, b) => a - b));
-    fc.assert(
+    await fc.assert(
       fc.property(sortedTerms, sortedTerms, (own, candidate) => {
         const node = raftNode({ hardState: hardStateOf(4), entries: logOf(...own) });
         const [ownTerm, candidateTerm] = [own.at(-1) ?? 0, candidate.at(-1) ?? 0];

@@ -33,8 +33,8 @@ const HEALTH = { httpGet: { path: "/hub/health", port: 8081 }, timeoutSeconds: 5
 
 export const jupyterHub: Recipe = {
   install() {
-    installPython("jupyterhub", ["jupyterhub==6.1.1"]);
-    execute(["npm", "install", "--no-audit", "--prefix", HOME, "configurable-http-proxy@5.3.0"]);
+    installPython("jupyterhub", ["jupyterhub==6.3.0"]);
+    execute(["npm", "install", "--no-audit", "--prefix", HOME, "configurable-http-proxy@5.4.0"]);
   },
 
   async prepare(directory) {

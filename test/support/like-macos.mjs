@@ -2,8 +2,6 @@
  * Imitates macOS for a Node.js process and its children, when preloaded through NODE_OPTIONS. The project's code sees
  * the platform "darwin", and finds no /proc, no /sys, no abstract sockets, shorter socket paths and only one IPv4
  * loopback address. The kernel, the clocks and the file system remain those of Linux.
- *
- * This file is JavaScript, because scripts/bootstrap.mjs also runs on Node 20.
  */
 import childProcess from "node:child_process";
 import fs from "node:fs";

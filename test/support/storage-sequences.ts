@@ -1,5 +1,5 @@
 /** Valid sequences of storage calls: samples of every stored value, fixed member lifecycles, and random sequences. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { fencingToken, logIndex, memberId, term } from "../../src/base/types.ts";
 import type { TenureHistory } from "../../src/core/lease/register.ts";
 import type { StoredRelease } from "../../src/ports/group-lease.ts";

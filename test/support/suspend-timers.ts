@@ -17,7 +17,7 @@ export function suspendTimers(fromMs: number): void {
       const start = globalThis[name];
       return vi
         .spyOn(globalThis, name)
-        .mockImplementation((callback, delayMs, ...args) => start(callback, stretch(delayMs), ...args));
+        .mockImplementation((callback, delayMs, ...args: unknown[]) => start(callback, stretch(delayMs), ...args));
     }),
   ];
   onTestFinished(() => {

@@ -398,7 +398,6 @@ export class ActiveHold implements LeaderHold {
   #stepForDeadline(): TimedStep {
     const { deadlineMs, stopAtMs } = this.#grant;
     if (this.#currentStep?.step.deadlineMs === deadlineMs) return this.#currentStep.step;
-    // Node 20 can garbage-collect the signal of AbortSignal.timeout while only AbortSignal.any refers to it.
     const controller = newSharedController();
     const timeOut = (): void => controller.abort(new DOMException("the step timed out", "TimeoutError"));
     if (stopAtMs !== Infinity) startTimer(timeOut, Math.floor(stopAtMs - performance.now())).unref();

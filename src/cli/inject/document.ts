@@ -28,7 +28,7 @@ const BLANK_BLOCK = /^[|>][-+]?\d.*\n\n* \s*$/u;
 
 declare global {
   interface JSON {
-    /** Node.js 24 has this function, but its types do not. */
+    /** Node.js has this function, but its types do not. */
     rawJSON(text: string): unknown;
   }
 }

@@ -58,7 +58,7 @@ export class ApiServer {
       return join(directory, name);
     };
     const { privateKey } = generateKeyPairSync("rsa", { modulusLength: 2048 });
-    const key = file("sa.key", privateKey.export({ type: "pkcs1", format: "pem" }).toString());
+    const key = file("sa.key", privateKey.export({ type: "pkcs1", format: "pem" }));
     const tokens = file("tokens.csv", `${TOKEN},admin,admin,system:masters\n`);
     const [etcdUrl, peerUrl] = [`http://127.0.0.1:${clients}`, `http://127.0.0.1:${peers}`];
     const run = (program: "etcd" | "kube-apiserver", args: readonly string[]): ChildProcess =>

@@ -37,6 +37,7 @@ add_node() { # root, directory
   local node=$project/node_modules/node/bin/node library
   install -D "$node" "$1$2/node"
   for library in $(ldd "$node" | grep -o '/[^ ]*'); do install -D "$library" "$1$library"; done
+  install -m 644 /etc/ld.so.cache "$1/etc/"
 }
 
 add_shell() { # root

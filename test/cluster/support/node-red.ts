@@ -24,7 +24,7 @@ export async function loadNodeRed(name: string): Promise<void> {
     const libraries = (await run("ldd", [process.execPath])).stdout.match(/\/\S+/gu) ?? [];
     const pack = (...args: readonly string[]): Promise<unknown> =>
       run("tar", ["--append", "--file=layer.tar", "--dereference", "--mode=a+rX", ...args], { cwd });
-    await pack(...libraries);
+    await pack(...libraries, "/etc/ld.so.cache");
     await pack("--transform=s,.*,usr/local/bin/node,", process.execPath);
     const excluded = UNUSED.map((pattern) => `--exclude=${pattern}`);
     await pack(...excluded, "--transform=s,^,usr/src/node-red/,", `--directory=${NODE_RED}`, "node_modules");

@@ -2,7 +2,7 @@
  * A graceful stop is no worse than a crash, if the same pods return with their disks. Each schedule is played once with
  * SIGTERM and once with SIGKILL. Set FUZZ_SEED to try other schedules.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { play, type StopSchedule, stopSchedules } from "./stop-schedule.ts";
 
@@ -24,7 +24,7 @@ function returnSpreadMs({ pods }: StopSchedule): number {
 }
 
 it.each([1, 2, 3, 5])("a graceful stop is no worse than a crash in a group of %i", async (size) => {
-  const property = fc.asyncProperty(stopSchedules(size), async (schedule) => {
+  const property = fc.property(stopSchedules(size), async (schedule) => {
     const [stopped, killed] = [await play(schedule, "SIGTERM"), await play(schedule, "SIGKILL")];
     if (!partitionsSurvivors(schedule)) {
       expect(stopped.totalMs).toBeLessThanOrEqual(killed.totalMs + returnSpreadMs(schedule) + TOLERANCE_MS);

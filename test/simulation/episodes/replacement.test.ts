@@ -2,7 +2,7 @@
  * Replacing a single pod gracefully is no worse than losing it. Each schedule is played once with SIGTERM and once with
  * a crash. Set FUZZ_SEED to try other schedules.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { evict, replaceAll, startWorkers, withDefaults } from "../../integration/support/kubelet.ts";
 import { IS_FULL_SIZE } from "../../support/full-size.ts";
@@ -46,7 +46,7 @@ it("an eviction after stalls is no slower than a crash", async () => {
     calmMs: fc.array(fc.integer({ min: 10_000, max: 180_000 }), { maxLength: 3 }),
     drainMs: fc.constantFrom(0, 10_000),
   });
-  const property = fc.asyncProperty(schedules, async (stalls) => {
+  const property = fc.property(schedules, async (stalls) => {
     expect(await waitAfter(stalls, "eviction")).toBeLessThanOrEqual((await waitAfter(stalls, "crash")) + TOLERANCE_MS);
   });
   const spot = { leaseMs: 5_000, groupLeaseMs: 30_000, calmMs: [160_000, 180_000], drainMs: 0 };
@@ -74,7 +74,7 @@ async function outageSurvivedAfter(leaseMs: number, afterMs: number, end: "surge
 }
 
 it("a pod survives the same API server outage after a rollout as after a crash", async () => {
-  const property = fc.asyncProperty(leases, fc.integer({ min: 0, max: 90_000 }), async (leaseMs, afterMs) => {
+  const property = fc.property(leases, fc.integer({ min: 0, max: 90_000 }), async (leaseMs, afterMs) => {
     const [surge, crash] = [
       await outageSurvivedAfter(leaseMs, afterMs, "surge"),
       await outageSurvivedAfter(leaseMs, afterMs, "crash"),

@@ -2,7 +2,7 @@
  * Stops pods and returns them with their disks, while the API server, DNS and the network between the pods disappear
  * and return in any order, as in a reboot. A schedule can be played with SIGTERM and with SIGKILL.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { NodeApplication } from "../../../src/node/services/application.ts";
 import { DEFAULTS } from "../../integration/support/lock-clients.ts";
 import { NodeWorld } from "../engine/node-world.ts";

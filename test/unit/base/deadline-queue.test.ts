@@ -1,12 +1,12 @@
 /** The deadline queue, compared with a plain map. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { DeadlineQueue } from "../../../src/base/deadline-queue.ts";
 import { monotonicMs } from "../../../src/base/types.ts";
 
 const operation = fc.tuple(fc.constantFrom("add", "add", "add", "delete", "take"), fc.nat(30), fc.nat(100));
 
-it("returns each due item once, in the order of the deadlines", () => {
+it("returns each due item once, in the order of the deadlines", async () => {
   const property = fc.property(fc.array(operation, { size: "large", maxLength: 200 }), (operations) => {
     const queue = new DeadlineQueue<number>();
     const model = new Map<number, number>();
@@ -27,5 +27,5 @@ it("returns each due item once, in the order of the deadlines", () => {
     }
     expect(new Set(queue.items)).toEqual(new Set(model.keys()));
   });
-  fc.assert(property);
+  await fc.assert(property);
 });

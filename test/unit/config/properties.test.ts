@@ -19,9 +19,9 @@ const envs: Arbitrary<Record<string, string>> = dictionary(
 );
 
 describe("readSettings", () => {
-  it("never throws, and every error has a variable, a problem and the allowed values", () => {
+  it("never throws, and every error has a variable, a problem and the allowed values", async () => {
     const seen = new Set<string>();
-    assert(
+    await assert(
       property(envs, anyText, (env, hostname) => {
         const result = readSettings(env, hostname);
         seen.add(result.kind);
@@ -39,7 +39,7 @@ describe("readSettings", () => {
     expect(seen).toContain("faults");
   });
 
-  it("returns either errors or settings that satisfy the timing rules for plausible values", () => {
+  it("returns either errors or settings that satisfy the timing rules for plausible values", async () => {
     const base = {
       TENURE_SERVICE: "app.test",
       TENURE_DATA_DIR: "/data",
@@ -49,7 +49,7 @@ describe("readSettings", () => {
     const durations = constantFrom("300ms", "1s", "2s", "10ms", "400ms", "1h", "90ms");
     const drifts = constantFrom("0.01", "0.1", "0.3", "0.49");
     const counts = { settings: 0, faults: 0 };
-    assert(
+    await assert(
       property(durations, durations, drifts, (lease, heartbeat, drift) => {
         const own = { TENURE_LEASE_DURATION: lease, TENURE_HEARTBEAT_INTERVAL: heartbeat, TENURE_CLOCK_DRIFT: drift };
         const result = readSettings({ ...base, ...own }, "x");

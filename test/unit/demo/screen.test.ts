@@ -1,5 +1,5 @@
 /** Tests the demo's screen at all terminal sizes, and its key handling. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { emitKeypressEvents, type Key } from "node:readline";
 import { PassThrough } from "node:stream";
 import { finished } from "node:stream/promises";
@@ -42,10 +42,10 @@ const DISPLAY: Display = { columns: 80, rows: 24, colors: false, unicode: true }
 const escapes = /\u001B\[\d*m/gu;
 
 describe("draw", () => {
-  it("fills all rows and never exceeds the width, at any terminal size", () => {
+  it("fills all rows and never exceeds the width, at any terminal size", async () => {
     const sizes = { columns: fc.integer({ min: 1, max: 200 }), rows: fc.integer({ min: 1, max: 60 }) };
     const displays = fc.record({ ...sizes, colors: fc.boolean(), unicode: fc.boolean() });
-    fc.assert(
+    await fc.assert(
       fc.property(displays, fc.integer({ min: 0, max: 30 }), (display, events) => {
         const lines = draw({ ...STATE, events: STATE.events.slice(0, events) }, display);
         expect(lines).toHaveLength(display.rows);

@@ -1,5 +1,5 @@
 /** Tests that the holder clock follows the faster clock, despite the 10 ms resolution of /proc/uptime. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { monotonicMs } from "../../../../src/base/types.ts";
 import { HolderClock } from "../../../../src/adapters/clock/holder-clock.ts";
@@ -23,7 +23,7 @@ describe("HolderClock", () => {
     expect(after - before).toBeLessThanOrEqual(3_600_001 + 10);
   });
 
-  it("never goes backwards or lags either clock by more than 10 ms, for any suspensions", () => {
+  it("never goes backwards or lags either clock by more than 10 ms, for any suspensions", async () => {
     const intervals = fc.array(
       fc.record({
         run: fc.double({ min: 0, max: 500, noNaN: true }),
@@ -31,7 +31,7 @@ describe("HolderClock", () => {
       }),
       { minLength: 1, maxLength: 60 },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(intervals, fc.double({ min: 0, max: 1e6, noNaN: true }), (steps, offset) => {
         const clock = new HolderClock();
         let monotonic = 0;

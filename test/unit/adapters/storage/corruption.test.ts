@@ -1,5 +1,5 @@
 /** Tests that loading a corrupt WAL fails with `storage_corrupt`, and never returns less than was acknowledged. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { crc32 } from "node:zlib";
 import { describe, expect, it } from "vitest";
 import { TenureError } from "../../../../src/base/errors.ts";
@@ -58,7 +58,7 @@ describe("WAL corruption", () => {
       bits: fc.array(fc.nat(), { minLength: 1, maxLength: 3 }),
     });
     await fc.assert(
-      fc.asyncProperty(damage, async ({ moves, bits }) => {
+      fc.property(damage, async ({ moves, bits }) => {
         const calls = callsOf(moves);
         const contents = await contentsAfter(calls);
         const bytes = bytesOf(contents, "wal");

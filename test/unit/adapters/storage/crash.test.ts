@@ -4,7 +4,7 @@
  * After a crash, the state must be that after either the last acknowledged call or the call in flight. Once `load` has
  * returned a state, no later crash may revert it.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import type { StoredState } from "../../../../src/ports/storage.ts";
 import { DiskStorage } from "../../../../src/adapters/storage/disk-storage.ts";
@@ -134,7 +134,7 @@ describe("DiskStorage after a power loss", () => {
       picks: fc.array(fc.nat(4096), { minLength: 1 }),
     });
     await fc.assert(
-      fc.asyncProperty(anyCrash, async ({ moves, cut, picks }) => {
+      fc.property(anyCrash, async ({ moves, cut, picks }) => {
         const calls = callsOf(moves);
         const steps = await stepsOf(calls);
         const disk = new CrashDisk();

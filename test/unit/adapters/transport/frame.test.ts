@@ -1,6 +1,6 @@
 /** Tests that framing is independent of chunk boundaries, and that an invalid length is rejected cheaply. */
 import { queryObjects } from "node:v8";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { TenureError } from "../../../../src/base/errors.ts";
 import { MAX_FRAME_BYTES } from "../../../../src/base/limits.ts";
@@ -34,10 +34,10 @@ function split(bytes: Buffer, offsets: readonly number[]): Buffer[] {
 }
 
 describe("framing", () => {
-  it("yields the same frames however the stream is split", () => {
+  it("yields the same frames however the stream is split", async () => {
     const bodies = fc.array(fc.string({ minLength: 1, maxLength: 9_000, unit: "binary-ascii" }), { maxLength: 8 });
     const offsets = fc.array(fc.nat(), { maxLength: 40 });
-    fc.assert(
+    await fc.assert(
       fc.property(bodies, offsets, (texts, at) => {
         const stream = Buffer.concat(texts.map(rawFrame));
         expect(readAll(new FrameReader(LIMIT), split(stream, at))).toEqual(texts);
@@ -131,8 +131,8 @@ describe("framing", () => {
     expect(messageOf(Buffer.from([0xfe, 0x03, 0x03, 0x00, 0x02]))).not.toContain("bytes read");
   });
 
-  it("throws only TenureError for arbitrary input", () => {
-    fc.assert(
+  it("throws only TenureError for arbitrary input", async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), fc.array(fc.nat(), { maxLength: 5 }), (bytes, at) => {
         const code = codeOf(() => readAll(new FrameReader(64), split(Buffer.from(bytes), at)));
         expect([null, "frame_malformed", "frame_too_large"]).toContain(code);

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { MAX_JOB_KEEP_MS, MAX_JOB_OCCURRENCES, MAX_JOB_RECORDS } from "../../../../src/base/limits.ts";
 import { hasExpired, mergeRecords, recordAfter, refusalOf } from "../../../../src/core/job-records/rules.ts";
@@ -7,8 +7,8 @@ import { type JobRecord, JobTable } from "../../../../src/core/job-records/table
 import { amend, claim, CLOCKS, DAY_MS, isDuplicate, recordOf, T } from "./support.ts";
 
 describe("occurrences (J2)", () => {
-  it("never start twice, in whatever order they are claimed", () => {
-    fc.assert(
+  it("never start twice, in whatever order they are claimed", async () => {
+    await fc.assert(
       fc.property(fc.array(fc.nat(3 * MAX_JOB_OCCURRENCES), { maxLength: 100, size: "max" }), (offsets) => {
         const started = new Set<number>();
         let record: JobRecord | undefined;

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { AssertionError } from "../../../../src/base/assert.ts";
 import { MAX_OPEN_ROUNDS } from "../../../../src/base/limits.ts";
@@ -170,9 +170,9 @@ describe("HolderLease", () => {
     expect(() => new HolderLease(id(0), 0, ELECTED, MAX_OPEN_ROUNDS)).toThrow(AssertionError);
   });
 
-  it("matches a literal implementation of L1 for any acks in any order", () => {
+  it("matches a literal implementation of L1 for any acks in any order", async () => {
     const ack = fc.record({ member: fc.integer({ min: 1, max: 4 }), round: fc.integer({ min: 0, max: 9 }) });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.integer({ min: 1, max: 5 }), fc.array(ack, { maxLength: 30 }), (size, acks) => {
         const sendTimes = [1_000, 1_100, 1_200, 1_300, 1_400, 1_500, 1_600];
         const lease = leaseWith(...sendTimes);

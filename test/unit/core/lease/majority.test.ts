@@ -2,7 +2,7 @@
  * Quorum arithmetic, checked against a table of per-voter values and expected results. Each row is tested in every
  * permutation, and against a brute-force implementation.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { majoritySize, largestOfMajority, smallestOfMajority } from "../../../../src/core/lease/majority.ts";
 
@@ -82,8 +82,8 @@ describe("largestOfMajority", () => {
     expect(bruteForce(values)).toBe(expected);
   });
 
-  it("matches the brute-force implementation for any values", () => {
-    fc.assert(
+  it("matches the brute-force implementation for any values", async () => {
+    await fc.assert(
       fc.property(fc.array(fc.option(fc.nat(20)), { maxLength: 12 }), (values) => {
         expect(largestOfMajority(values)).toBe(bruteForce(values));
       }),
@@ -98,8 +98,8 @@ describe("largestOfMajority", () => {
 });
 
 describe("the smallest value of a majority", () => {
-  it("is the smallest value that more than half of all voters do not exceed, for any values", () => {
-    fc.assert(
+  it("is the smallest value that more than half of all voters do not exceed, for any values", async () => {
+    await fc.assert(
       fc.property(fc.array(fc.option(fc.nat(20)), { maxLength: 12 }), (values) => {
         const known = values.filter((value) => value !== null);
         const free = known.filter((value) => 2 * known.filter((other) => other <= value).length > values.length);

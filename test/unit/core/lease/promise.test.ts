@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { AssertionError } from "../../../../src/base/assert.ts";
 import { monotonicMs } from "../../../../src/base/types.ts";
@@ -47,10 +47,10 @@ describe("VoterPromise", () => {
     expect(promise.remainingMs(monotonicMs(9_000))).toBe(0);
   });
 
-  it("never moves its deadline backwards", () => {
+  it("never moves its deadline backwards", async () => {
     const leaseDurationMs = fc.integer({ min: 1, max: 5_000 });
     const step = fc.record({ afterMs: fc.nat(2_000), leaseDurationMs });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(5_000), fc.array(step), (largestPromiseMs, steps) => {
         const promise = promiseAt(0, largestPromiseMs);
         let nowMs = 0;
@@ -76,10 +76,10 @@ describe("VoterPromise", () => {
     expect([...persisted]).toEqual([15_000, 13_000, 11_000, 9_000, 7_000, 5_000, 3_000, 2_000]);
   });
 
-  it("persists a duration that covers every outstanding promise and named lock at all times (L4)", () => {
+  it("persists a duration that covers every outstanding promise and named lock at all times (L4)", async () => {
     const leaseDurationMs = fc.constantFrom(300, 500, 2_000, 5_000);
     const step = fc.record({ afterMs: fc.constantFrom(100, 1_000, 5_000, 12_500), leaseDurationMs });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 30 }), (steps) => {
         const promise = promiseAt(0, 0);
         const made: { readonly atMs: number; readonly durationMs: number }[] = [];

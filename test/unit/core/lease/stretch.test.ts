@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { present } from "../../../../src/base/assert.ts";
 import { MAX_LEASE_DURATION_MS } from "../../../../src/base/limits.ts";
@@ -118,9 +118,9 @@ describe("LeaseStretch", () => {
     expect(unlimited.factorAt(monotonicMs(70_000))).toBe(2);
   });
 
-  it("never lets a later named lock expire before an earlier one (L9)", () => {
+  it("never lets a later named lock expire before an earlier one (L9)", async () => {
     const steps = fc.array(fc.record({ afterMs: fc.oneof(fc.nat(40_000), fc.nat(1_000_000)), delayMs: fc.nat(2_000) }));
-    fc.assert(
+    await fc.assert(
       fc.property(steps, (observations) => {
         const stretch = new LeaseStretch(TIMING);
         let [nowMs, expiresAtMs] = [0, 0];

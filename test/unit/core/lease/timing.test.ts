@@ -1,5 +1,5 @@
 /** Checks the lease arithmetic against real time, which the test knows but no node can read. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { AssertionError } from "../../../../src/base/assert.ts";
 import { MAX_OPEN_ROUNDS } from "../../../../src/base/limits.ts";
@@ -26,8 +26,8 @@ describe("usableLeaseMs", () => {
     expect(usableLeaseMs(2_000, 0.1)).toBeCloseTo(1_636.363_636, 5);
   });
 
-  it("never outlasts the promise, for any two clock rates within the drift bound", () => {
-    fc.assert(
+  it("never outlasts the promise, for any two clock rates within the drift bound", async () => {
+    await fc.assert(
       fc.property(duration, drift, fraction, fraction, (leaseDurationMs, clockDrift, holderPoint, voterPoint) => {
         const holderTrueMs = usableLeaseMs(leaseDurationMs, clockDrift) / rateAt(clockDrift, holderPoint);
         const voterTrueMs = leaseDurationMs / rateAt(clockDrift, voterPoint);
@@ -37,8 +37,8 @@ describe("usableLeaseMs", () => {
     );
   });
 
-  it("is tight: it ends together with the promise for the slowest holder and the fastest voter", () => {
-    fc.assert(
+  it("is tight: it ends together with the promise for the slowest holder and the fastest voter", async () => {
+    await fc.assert(
       fc.property(duration, drift, (leaseDurationMs, clockDrift) => {
         const holderTrueMs = usableLeaseMs(leaseDurationMs, clockDrift) / rateAt(clockDrift, 0);
         const voterTrueMs = leaseDurationMs / rateAt(clockDrift, 1);
@@ -110,8 +110,8 @@ function claimAndEnd({ leaseDurationMs, clockDrift, points, offsets, delays, res
 }
 
 describe("mutual exclusion across three clocks", () => {
-  it("holds for any rates and offsets if the winner waits for the reported promise", () => {
-    fc.assert(
+  it("holds for any rates and offsets if the winner waits for the reported promise", async () => {
+    await fc.assert(
       fc.property(run, (given) => {
         const { endTrueMs, claimTrueMs, durationMs } = claimAndEnd(given);
         expect(claimTrueMs).toBeGreaterThanOrEqual(endTrueMs - ROUNDING * (durationMs + 1e6));

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { AssertionError } from "../../../../src/base/assert.ts";
 import { LEGACY_TOKEN_RANGE } from "../../../../src/base/limits.ts";
@@ -23,10 +23,10 @@ describe("fencing tokens", () => {
     expect(tokenBaseOf(59_875_200)).toBe(59_875_200 * BASE_STEP);
   });
 
-  it("increase with the index within a group, and with time across groups", () => {
+  it("increase with the index within a group, and with time across groups", async () => {
     const seconds = fc.integer({ min: 0, max: SECONDS_TO_2093 });
     const index = fc.integer({ min: 1, max: BASE_STEP });
-    fc.assert(
+    await fc.assert(
       fc.property(seconds, index, index, (second, a, b) => {
         const base = tokenBaseOf(second);
         expect(Math.sign(tokenOf(base, logIndex(a)) - tokenOf(base, logIndex(b)))).toBe(Math.sign(a - b));
@@ -72,8 +72,8 @@ describe("fencing tokens", () => {
     expect(() => tokenOf(base, logIndex(7))).toThrow(AssertionError);
   });
 
-  it("have a higher base every millisecond", () => {
-    fc.assert(
+  it("have a higher base every millisecond", async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 0, max: SECONDS_TO_2093 * 1_000 }), (ms) => {
         const [base, next] = [tokenBaseOf(ms / 1_000), tokenBaseOf((ms + 1) / 1_000)];
         expect(Number.isSafeInteger(base)).toBe(true);

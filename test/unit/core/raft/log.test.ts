@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { AssertionError } from "../../../../src/base/assert.ts";
 import { logIndex, term } from "../../../../src/base/types.ts";
@@ -127,10 +127,10 @@ describe("firstIndexOfTermAt (Raft paper, 5.3)", () => {
     expect(log.firstIndexOfTermAt(logIndex(6))).toBe(5);
   });
 
-  it("finds the first index of the term in any log", () => {
+  it("finds the first index of the term in any log", async () => {
     const terms = fc.array(fc.integer({ min: 1, max: 5 }), { minLength: 1, maxLength: 20 });
     const sortedTerms = terms.map((all) => all.toSorted((a, b) => a - b));
-    fc.assert(
+    await fc.assert(
       fc.property(sortedTerms, fc.nat(), (log, pick) => {
         const index = (pick % log.length) + 1;
         const found = logWith(logOf(...log)).firstIndexOfTermAt(logIndex(index));
@@ -175,9 +175,9 @@ describe("the up-to-date comparison (Raft paper, 5.4.1)", () => {
     expect(logWith(logOf(1, 1, 2)).isCoveredBy(logIndex(lastIndex), term(lastTerm))).toBe(covers);
   });
 
-  it("is a total order in which logs are equal only if they end at the same index and term", () => {
+  it("is a total order in which logs are equal only if they end at the same index and term", async () => {
     const end = fc.record({ index: fc.integer({ min: 1, max: 6 }), atTerm: fc.integer({ min: 1, max: 6 }) });
-    fc.assert(
+    await fc.assert(
       fc.property(end, end, (a, b) => {
         const logs = [a, b].map(({ index, atTerm }) => logWith(logOf(...Array<number>(index).fill(atTerm))));
         const [first, second] = logs;

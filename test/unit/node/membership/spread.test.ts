@@ -1,5 +1,5 @@
 /** How the Raft leader spreads the votes across nodes and zones, and which waiting pods it admits for that. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import type { Location } from "../../../../src/base/types.ts";
 import { compareRoom, isFull } from "../../../../src/node/group-lease/census.ts";
@@ -136,7 +136,7 @@ describe("the votes", () => {
     expect(settle(scenario).changes).toBe(changes);
   });
 
-  it("end without a majority in one node or zone whenever some choice of voters has none", () => {
+  it("end without a majority in one node or zone whenever some choice of voters has none", async () => {
     const nodes = fc.array(fc.integer({ min: 0, max: 5 }), { minLength: 6, maxLength: 12 });
     const zones = fc.array(fc.constantFrom("x", "y", "z", ""), { minLength: 6, maxLength: 6 });
     const property = fc.property(nodes, zones, (nodeOf, zoneOf) => {
@@ -153,7 +153,7 @@ describe("the votes", () => {
         expect(Math.max(...sizes(pods.filter(({ id }) => voters.includes(id)))) <= 2, level).toBe(isAvoidable);
       }
     });
-    fc.assert(property, { seed: 1, numRuns: 300 });
+    await fc.assert(property, { seed: 1, numRuns: 300 });
   });
 });
 
