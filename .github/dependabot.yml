@@ -1,5 +1,5 @@
 # Proposes monthly updates of what the project builds and ships with. The client libraries are left out, because their
-# manifests state the oldest supported versions. Update scripts/tools.ts and .github/scripts/requirements.txt by hand.
+# manifests set the versions that users need. Update scripts/tools.ts and .github/scripts/requirements.txt by hand.
 version: 2
 updates:
   - package-ecosystem: npm

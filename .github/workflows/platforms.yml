@@ -18,9 +18,8 @@ jobs:
     steps:
       - uses: actions/checkout@fbc6f3992d24b796d5a048ff273f7fcc4a7b6c09 # v5.1.0
         with: { persist-credentials: false }
-      # The oldest version that the README names.
       - uses: actions/setup-node@a0853c24544627f65ddf259abe73b1d18a591444 # v5.0.0
-        with: { node-version: 20, package-manager-cache: false }
+        with: { node-version: 26, package-manager-cache: false }
       - run: npm run demo
       - run: npm test
         if: ${{ !cancelled() }}
@@ -32,7 +31,7 @@ jobs:
       - uses: actions/checkout@fbc6f3992d24b796d5a048ff273f7fcc4a7b6c09 # v5.1.0
         with: { persist-credentials: false }
       - uses: actions/setup-node@a0853c24544627f65ddf259abe73b1d18a591444 # v5.0.0
-        with: { node-version: 24, package-manager-cache: false }
+        with: { node-version: 26, package-manager-cache: false }
       - name: Check that the clone has no CRLF
         run: test -z "$(git ls-files --eol | grep 'i/lf *w/crlf')"
       - run: npm pack
@@ -42,7 +41,7 @@ jobs:
           kubectl create deployment web --namespace shop --image web --dry-run=client --output yaml >web.yaml
           tenure inject --group web --image example.com/tenure:1 <web.yaml | grep example.com/tenure:1
 
-  # Tests the libraries and their fakes, with the Python and Java of the runner.
+  # Tests the libraries and their fakes.
   libraries:
     runs-on: ${{ matrix.system }}
     timeout-minutes: 20
@@ -54,9 +53,13 @@ jobs:
       - uses: actions/checkout@fbc6f3992d24b796d5a048ff273f7fcc4a7b6c09 # v5.1.0
         with: { persist-credentials: false }
       - uses: actions/setup-node@a0853c24544627f65ddf259abe73b1d18a591444 # v5.0.0
-        with: { node-version: 24, package-manager-cache: false }
+        with: { node-version: 26, package-manager-cache: false }
       - uses: actions/setup-go@924ae3a1cded613372ab5595356fb5720e22ba16 # v6.5.0
-        with: { go-version: "1.26", cache: false }
+        with: { go-version: "1.27", cache: false }
+      - uses: actions/setup-java@d1374f8ac74474200d16ef8ecee22c7ae7a51880 # v6.3.0
+        with: { distribution: temurin, java-version: 25 }
+      - uses: actions/setup-python@6d4fd22b20465ccc0f7354476588e8df7c9ca0e0 # v7.1.0
+        with: { python-version: "3.15" }
       # The other packages belong to tenure-run, and compile only for Linux.
       - name: Go
         run: go -C clients/go test . ./tenuretest

@@ -15,7 +15,7 @@ const KILL = 'it("kills", () => { for (const pid of [process.ppid, process.pid])
 const skip = (reason: string): string => `it("skips", (context) => context.skip("${reason}"));`;
 
 /** With these shell functions, the script finds every program, and so installs none. */
-const INSTALLED = "command() { :; }; python3() { :; }; node() { echo v20.0.0; }; go() { echo go1.26; }";
+const INSTALLED = 'command() { :; }; for tool in go python3 mvn javac; do eval "$tool() { echo 99; }"; done';
 const CLUSTER = '#!/bin/sh\n[ "$1" = try ] || exit 0\nshift 2\nIN_CLUSTER=true exec "$@"\n';
 const SCRIPTS = {
   test: "vitest run --no-cache",
