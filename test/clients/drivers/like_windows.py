@@ -1,5 +1,6 @@
 """Runs a script, or a module after -m, without the parts of the standard library that Python lacks on Windows."""
 
+import asyncio
 import ctypes
 import os
 import runpy
@@ -21,7 +22,7 @@ MISSING = {
     time: "clock_gettime clock_gettime_ns CLOCK_BOOTTIME CLOCK_MONOTONIC",
 }
 #: These modules choose an implementation when they are imported, and that for Windows cannot run here.
-PRELOADED = "asyncio concurrent.futures.thread http.client logging random unittest.mock urllib.request uuid zoneinfo"
+PRELOADED = "concurrent.futures.thread http.client logging random unittest.mock urllib.request uuid zoneinfo"
 
 
 def load_library(name: str | None, **_options: object) -> None:
@@ -42,6 +43,7 @@ def close(descriptor: int, real_close=os.close) -> None:
 
 for name in PRELOADED.split():
     import_module(name)
+asyncio.new_event_loop().close()  # asyncio chooses the kind of event loop when it creates the first one.
 for module, names in MISSING.items():
     for name in names.split():
         delattr(module, name)
