@@ -177,14 +177,17 @@ async function measureSideBySide(directory: string, postgres: Postgres): Promise
   };
   const timed = { name: "timed", jobs: TIMED_JOBS, cron: MINUTELY };
   const endless = { name: "endless", jobs: 1, cron: cronAt(nextMinute(30_000)), isEndless: true };
+  const fast = await bossOf("fast", true);
+  const usual = await bossOf("usual", false);
+  const restarting = await bossOf("endless", true);
   const idle = Promise.all([0, 100].map((jobs) => withGroup((group) => measureIdle(jobs, group))));
 
   const rows = await Promise.all([
     withGroup((group) => measureDelays("tenure", timed, group)),
-    measureDelays("pg-boss, fast", { ...timed, ...(await bossOf("fast", true)) }, null),
-    measureDelays("pg-boss, default", { ...timed, ...(await bossOf("usual", false)) }, null),
+    measureDelays("pg-boss, fast", { ...timed, ...fast }, null),
+    measureDelays("pg-boss, default", { ...timed, ...usual }, null),
     withGroup((group) => measureRestarts("tenure", endless, group)),
-    measureRestarts("pg-boss, fast", { ...endless, ...(await bossOf("endless", true)) }, null),
+    measureRestarts("pg-boss, fast", { ...endless, ...restarting }, null),
   ]);
   const [without = 0, waiting = 0] = await idle;
   const cost = `${without.toFixed(1)} to ${waiting.toFixed(1)} millicores`;

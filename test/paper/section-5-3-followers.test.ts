@@ -158,7 +158,7 @@ describe("figure 7", () => {
 });
 
 describe("5.3 backtracking", () => {
-  it("5.3: a leader finds the last matching entry with at most one rejection per term in the follower's log", async () => {
+  it("5.3: a leader finds the last matching entry with at most one rejection per term of the follower", async () => {
     const terms = fc.array(fc.integer({ min: 1, max: 6 }), { maxLength: 12 });
     const sortedTerms = terms.map((all) => all.toSorted((a, b) => a - b));
     await fc.assert(
