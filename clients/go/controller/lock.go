@@ -66,7 +66,8 @@ func newLock(managed context.Context, of *tenure.Lock, needed time.Duration, sto
 	}
 }
 
-// Get says that nobody leads when this process may, and else that another one has renewed the lock just now.
+// Get names this process while it leads and its last renewal has succeeded. Otherwise, it reports a free lock if
+// this process may lead, or else a lock that another process has just renewed.
 func (l *lock) Get(context.Context) (*resourcelock.LeaderElectionRecord, []byte, error) {
 	l.start.Do(func() {
 		go func() {
@@ -83,7 +84,10 @@ func (l *lock) Get(context.Context) (*resourcelock.LeaderElectionRecord, []byte,
 		return nil, nil, l.err
 	}
 	var record resourcelock.LeaderElectionRecord
-	if !l.covers() {
+	if isCovered := l.covers(); l.leads && !l.failed {
+		// client-go releases only a record that names this process. Update still checks the lease for each renewal.
+		record.HolderIdentity = l.identity
+	} else if !isCovered {
 		record.HolderIdentity = "another process"
 	}
 	// To client-go, one that is never the same has always just been renewed.
