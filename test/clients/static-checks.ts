@@ -2,7 +2,6 @@
 import { execFileSync, spawnSync } from "node:child_process";
 import { readFileSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { MODFILE_FLAG } from "./controller-runtime.ts";
 
 export const ROOT = join(import.meta.dirname, "..", "..");
 
@@ -21,8 +20,7 @@ export const goFiles = (): readonly string[] => checkedFiles().filter((file) => 
 
 /** Returns everything that a checker prints, and its exit status unless that is 0. */
 export function findingsOf(program: string, args: readonly string[], directory = ".", input = ""): string {
-  // The benchmark's client-go needs a newer Go than the rest of the project.
-  const env = { ...process.env, CGO_ENABLED: "0", GOTOOLCHAIN: "auto" };
+  const env = { ...process.env, CGO_ENABLED: "0" };
   const { status, stdout, stderr } = spawnSync(program, args, { cwd: join(ROOT, directory), env, input });
   const output = `${String(stdout)}${String(stderr)}`.replaceAll(/^go: downloading .*\n/gmu, "");
   return status === 0 ? output : `${output}exit status ${status}`;
@@ -38,6 +36,5 @@ export const goPackages = (): readonly string[] => [...new Set(goFiles().map((fi
 
 /** With -trimpath, go vet shares the build cache with tenure-run and the controller's tests. */
 export function vet(directory: string): string {
-  const flags = directory.startsWith("clients/go/controller") ? [MODFILE_FLAG] : [];
-  return findingsOf("go", ["vet", ...flags, "-trimpath", "."], directory);
+  return findingsOf("go", ["vet", "-trimpath", "."], directory);
 }

@@ -6,7 +6,6 @@ import { afterAll, beforeAll, describe, expect, it, onTestFailed, onTestFinished
 import type { HistoryResponse } from "../../src/ports/application.ts";
 import { toolSkipReason } from "../../scripts/tools.ts";
 import { ApiServer } from "../chart/support/api-server.ts";
-import { MODFILE_FLAG } from "../clients/controller-runtime.ts";
 import { missingProgram } from "../support/example-worker.ts";
 import { reserveDeadPort } from "../support/dead-port.ts";
 import { startGroup } from "../support/process-test.ts";
@@ -31,7 +30,7 @@ describe.skipIf(missing !== null)(`the lock for controller-runtime${missing === 
     directory = await createTemporaryDirectory();
     program = join(directory.path, "driver");
     const env = { ...process.env, CGO_ENABLED: "0" };
-    const build = ["build", MODFILE_FLAG, "-trimpath", "-o", directory.path, "./internal/driver", "./example"];
+    const build = ["build", "-trimpath", "-o", directory.path, "./internal/driver", "./example"];
     execFileSync("go", build, { cwd: MODULE, env });
   }, COMPILE_TIMEOUT_MS);
   afterAll(() => directory.remove());

@@ -12,7 +12,6 @@ import { PYTHON_BUILDER } from "../../scripts/release/artifacts.ts";
 import { baseImagesIn } from "../../scripts/release/base-images.ts";
 import { type Names, readNames, ROOT } from "../../scripts/release/names.ts";
 import { toolSkipReason } from "../../scripts/tools.ts";
-import { CONTROLLER_RUNTIME } from "../clients/controller-runtime.ts";
 import { pythonWith } from "../../scripts/python.ts";
 import { missingProgram } from "../support/example-worker.ts";
 import { createTemporaryDirectory, type TemporaryDirectory } from "../support/temporary-directory.ts";
@@ -313,7 +312,6 @@ func main() {
       `export GOMODCACHE=$REHEARSAL/modules GOPRIVATE=${goPrefix} GOFLAGS="-modcacherw -trimpath" CGO_ENABLED=0
       export GIT_CONFIG_GLOBAL=$PWD/gitconfig GIT_ALLOW_PROTOCOL=file
       go mod init app
-      go get ${CONTROLLER_RUNTIME}
       go get ${goPrefix}/clients/go/{controller,gocron}@v${version}
       TENURE_URL=${sidecarUrl} go run .`,
       {
@@ -335,7 +333,7 @@ func main() {
       </repositories>
       <dependencies>
         ${dependency(mavenGroup, "tenure-spring", version)}
-        ${dependency("net.javacrumbs.shedlock", "shedlock-core", "7.9.0")}
+        ${dependency("net.javacrumbs.shedlock", "shedlock-core", "7.12.0")}
       </dependencies>
     </project>`;
     const program = `public class App {
@@ -350,7 +348,7 @@ func main() {
     const output = await rehearsal.run(
       "java",
       `mvn -B -q -ntp "-Dmaven.repo.local=$REHEARSAL/m2" -Dmdep.outputFile=path \\
-        org.apache.maven.plugins:maven-dependency-plugin:3.8.1:build-classpath >&2
+        org.apache.maven.plugins:maven-dependency-plugin:3.11.0:build-classpath >&2
       TENURE_URL=${sidecarUrl} java -cp "$(cat path)" App.java
       for jar in "$REHEARSAL"/m2/${group}/*/*/*.jar; do
         jar --list --file "$jar" | grep LICENSE
