@@ -91,7 +91,7 @@ describe.skipIf(reason !== null)(`Node-RED as an injected singleton${reason === 
     const [repository, tag] = IMAGE.split(/:(?=[^/]*$)/u);
     const values = `inject=true,image.repository=${repository},image.tag=${tag},lease.duration=10s`;
     await Promise.all([
-      loadNodeRed("docker.io/nodered/node-red:5.0.7"),
+      loadNodeRed("docker.io/nodered/node-red:5.0.12"),
       namespace.kubectl("create", "serviceaccount", "node-red"),
       namespace.helm(
         "install",
