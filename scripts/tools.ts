@@ -93,7 +93,7 @@ const TABLE = {
     conda: "minio-server=2025.01.20.14.49.07",
     slow: true,
   },
-  supercronic: { path: "github.com/aptible/supercronic", version: "v0.2.48", slow: true },
+  supercronic: { path: "github.com/aptible/supercronic", version: "v0.2.49", slow: true },
   "kube-apiserver": {
     path: "k8s.io/kubernetes/cmd/kube-apiserver",
     version: `v${API_SERVER_VERSION}`,

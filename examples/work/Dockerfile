@@ -1,6 +1,6 @@
 # An image for the consumer, the schedule and the hot standby. Build the sidecar's image first.
 FROM golang:1.27 AS supercronic
-RUN CGO_ENABLED=0 go install github.com/aptible/supercronic@v0.2.48
+RUN CGO_ENABLED=0 go install github.com/aptible/supercronic@v0.2.49
 
 FROM debian:12-slim
 # The consumer needs redis-tools, the schedule needs tzdata, and the hot standby needs curl and python3.
