@@ -128,7 +128,7 @@ function packTypeScript(): void {
 /** Builds the bundle for Maven Central, which also requires the sources and the Javadoc. */
 function packJava({ version }: Names): void {
   const layout = join(STAGING, "maven");
-  const goals = ["source-plugin:3.3.1:jar-no-fork", "javadoc-plugin:3.11.2:jar", "deploy-plugin:3.1.4:deploy"].map(
+  const goals = ["source-plugin:3.5.0:jar-no-fork", "javadoc-plugin:3.12.0:jar", "deploy-plugin:3.2.0:deploy"].map(
     (goal) => `org.apache.maven.plugins:maven-${goal}`,
   );
   const target = `-DaltDeploymentRepository=release::file://${layout}`;

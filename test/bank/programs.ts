@@ -33,9 +33,9 @@ export interface Programs {
   readonly released: readonly Program[];
 }
 
-const JAVA_DRIVERS = ["org.postgresql:postgresql:42.7.7", "org.mariadb.jdbc:mariadb-java-client:3.5.3"];
-const HIBERNATE = "org.hibernate.orm:hibernate-core:7.1.8.Final";
-const SPRING_BOOT = ["webmvc", "data-jpa"].map((name) => `org.springframework.boot:spring-boot-starter-${name}:4.0.7`);
+const JAVA_DRIVERS = ["org.postgresql:postgresql:42.7.15", "org.mariadb.jdbc:mariadb-java-client:4.0.0"];
+const HIBERNATE = "org.hibernate.orm:hibernate-core:7.4.18.Final";
+const SPRING_BOOT = ["webmvc", "data-jpa"].map((name) => `org.springframework.boot:spring-boot-starter-${name}:4.2.1`);
 const DRIZZLE = "drizzle-orm@0.45.4";
 
 const run = promisify(execFile);
