@@ -36,7 +36,11 @@ defs = dg.Definitions(sensors=[counter])
 const MAX_REPEATED = 3;
 
 export const dagster: Recipe = {
-  install: () => installPython("dagster", ["dagster==1.13.27", "dagster-postgres==0.29.27"]),
+  install() {
+    // Dagster does not support Python 3.15, and each release of dagster-postgres requires one version of dagster.
+    const version = readFileSync(join(import.meta.dirname, ".python-version"), "utf8").trim();
+    installPython("dagster", ["dagster==1.13.27", "dagster-postgres==0.29.27"], `python${version}`);
+  },
 
   async prepare(directory) {
     await startPostgres(directory);

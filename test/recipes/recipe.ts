@@ -47,9 +47,9 @@ export function writeFile(directory: string, name: string, text: string): string
 }
 
 /** Installs packages in the virtual environment `PROGRAMS/name`. */
-export function installPython(name: string, packages: readonly string[]): void {
+export function installPython(name: string, packages: readonly string[], python = "python3"): void {
   const directory = join(PROGRAMS, name);
-  if (!existsSync(directory)) execute(["python3", "-m", "venv", directory]);
+  if (!existsSync(directory)) execute([python, "-m", "venv", directory]);
   execute([join(directory, "bin", "pip"), "install", "--no-compile", "psycopg2-binary==2.9.13", ...packages]);
 }
 
