@@ -25,6 +25,7 @@ import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.boot.SpringBootConfiguration;
 import org.springframework.boot.autoconfigure.ImportAutoConfiguration;
 import org.springframework.boot.test.context.SpringBootTest;
+import org.springframework.test.context.ContextConfiguration;
 import org.springframework.test.context.TestPropertySource;
 import org.springframework.test.context.bean.override.mockito.MockitoBean;
 import tenure.Hold;
@@ -41,7 +42,9 @@ class SuiteTest {
     @ImportAutoConfiguration(ElectionAutoConfiguration.class)
     static class App {}
 
-    @SpringBootTest(classes = App.class, properties = "tenure.election.enabled=true")
+    /** With {@code @SpringBootTest(classes)}, Spring Boot 4.2 starts a context for each level of inheritance. */
+    @SpringBootTest(properties = "tenure.election.enabled=true")
+    @ContextConfiguration(classes = App.class)
     abstract static class Base {
         @Autowired
         Leadership leadership;
