@@ -128,7 +128,7 @@ function otherLanguages(directory: string): Commands {
 
 function buildJava(directory: string): readonly string[] {
   const sources = globSync(join(CLIENTS, "java", "client", "src", "main", "java", "**", "*.java"));
-  execFileSync("javac", ["-d", directory, join(LOAD, "Load.java"), ...sources]);
+  execFileSync("javac", ["--release", "25", "-d", directory, join(LOAD, "Load.java"), ...sources]);
   return ["java", "-cp", directory, "Load"];
 }
 
