@@ -68,7 +68,7 @@ jobs:
         working-directory: clients/python
         run: |
           python -m pip install --target build/packages . \
-            freezegun==1.5.5 time-machine==3.6.0 apscheduler==3.11.4 sqlalchemy==2.1.10 celery==5.7.0
+            freezegun==1.5.5 time-machine==3.6.0 apscheduler==3.11.4 sqlalchemy==2.1.11 celery==5.7.0
           PYTHONPATH=build/packages python -m unittest discover --start-directory tests
       - name: TypeScript
         if: ${{ !cancelled() }}
