@@ -35,6 +35,11 @@ describe.skipIf(missing !== null)(`the lock for controller-runtime${missing === 
   }, COMPILE_TIMEOUT_MS);
   afterAll(() => directory.remove());
 
+  it("passes its unit tests", { timeout: COMPILE_TIMEOUT_MS }, () => {
+    const env = { ...process.env, CGO_ENABLED: "0" };
+    expect(execFileSync("go", ["test", "-trimpath", "."], { cwd: MODULE, env, encoding: "utf8" })).toMatch(/^ok/u);
+  });
+
   it("runs one manager at a time while sidecars are killed, paused and partitioned", async () => {
     const fixture = await startFailoverFixture();
     const apiServer = `http://127.0.0.1:${await reserveDeadPort()}`;

@@ -40,7 +40,7 @@ func configure(managed context.Context, options *manager.Options, stop context.C
 	// After a renewal, the manager waits for retry, tries for renew, and needs as long as retry to end.
 	retry, renew, validity := lease/12, lease/4, lease/2
 	wait := time.Duration(-1)
-	resourceLock := newLock(managed, lock, retry+renew+retry, stop)
+	resourceLock := newLock(managed, lock, retry+renew+retry, retry+renew, stop)
 	options.BaseContext = withLock(options.BaseContext, resourceLock)
 	options.LeaderElection = true
 	options.LeaderElectionResourceLockInterface = resourceLock

@@ -28,7 +28,9 @@ var (
 type lock struct {
 	tenure *tenure.Lock
 	// needed is what must be left of the lease when the manager begins to lead, and each time that it goes on.
-	needed   time.Duration
+	needed time.Duration
+	// patience is the earliest time after a renewal at which client-go can give up on the next one.
+	patience time.Duration
 	identity string
 	// stop cancels the context of the manager's Start. It is nil unless the application has called ConfigureContext.
 	stop context.CancelCauseFunc
@@ -51,23 +53,27 @@ type lock struct {
 	leads bool
 	// failed: the last time that it asked to go on, it was refused.
 	failed bool
+	// renewedAt is the last time that it was allowed to go on.
+	renewedAt time.Time
 	// err is why the lock cannot be had at all.
 	err error
 }
 
 var _ resourcelock.Interface = (*lock)(nil)
 
-func newLock(managed context.Context, of *tenure.Lock, needed time.Duration, stop context.CancelCauseFunc) *lock {
+func newLock(
+	managed context.Context, of *tenure.Lock, needed, patience time.Duration, stop context.CancelCauseFunc,
+) *lock {
 	name, _ := os.Hostname()
 	working, release := context.WithCancel(context.Background())
 	return &lock{
-		tenure: of, needed: needed, identity: name, stop: stop, managed: managed, crashed: make(chan struct{}),
-		working: working, release: release, gone: make(chan struct{}),
+		tenure: of, needed: needed, patience: patience, identity: name, stop: stop, managed: managed,
+		crashed: make(chan struct{}), working: working, release: release, gone: make(chan struct{}),
 	}
 }
 
-// Get names this process while it leads and its last renewal has succeeded. Otherwise, it reports a free lock if
-// this process may lead, or else a lock that another process has just renewed.
+// Get names this process while it leads and has just renewed. Otherwise, it reports a free lock if this process
+// may lead, or else a lock that another process has just renewed.
 func (l *lock) Get(context.Context) (*resourcelock.LeaderElectionRecord, []byte, error) {
 	l.start.Do(func() {
 		go func() {
@@ -83,8 +89,11 @@ func (l *lock) Get(context.Context) (*resourcelock.LeaderElectionRecord, []byte,
 	if l.err != nil {
 		return nil, nil, l.err
 	}
+
+	// After a pause, client-go can give up without having tried to renew. It then releases before the reconcilers stop.
+	mayHaveGivenUp := l.failed || time.Since(l.renewedAt) >= l.patience
 	var record resourcelock.LeaderElectionRecord
-	if isCovered := l.covers(); l.leads && !l.failed {
+	if isCovered := l.covers(); l.leads && !mayHaveGivenUp {
 		// client-go releases only a record that names this process. Update still checks the lease for each renewal.
 		record.HolderIdentity = l.identity
 	} else if !isCovered {
@@ -102,7 +111,7 @@ func (l *lock) Update(_ context.Context, record resourcelock.LeaderElectionRecor
 		if l.failed = !l.covers(); l.failed {
 			return errNotHeld
 		}
-		l.leads = true
+		l.leads, l.renewedAt = true, time.Now()
 		l.elected.CompareAndSwap(nil, l.hold)
 		return nil
 	}
