@@ -79,7 +79,7 @@ jobs:
         if: ${{ !cancelled() }}
         run: |
           mvn -B -q dependency:copy -DoutputDirectory=.cache/junit \
-            -Dartifact=org.junit.platform:junit-platform-console-standalone:1.12.2
+            -Dartifact=org.junit.platform:junit-platform-console-standalone:6.1.3
           find clients/java/client/src/main/java -name '*.java' >.cache/sources
           javac -encoding UTF-8 -cp .cache/junit/*.jar -d .cache/classes @.cache/sources \
             test/clients/drivers/{FakeSidecarTest,CapturedLog}.java

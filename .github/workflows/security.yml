@@ -9,8 +9,7 @@ permissions:
   contents: read
 
 jobs:
-  # Covers tenure-run and the Go library. The other Go modules state only the oldest supported versions of their
-  # dependencies, and an application selects its own.
+  # Covers tenure-run and the Go library. An application selects its own versions of the other modules' dependencies.
   govulncheck:
     runs-on: ubuntu-24.04
     timeout-minutes: 15
