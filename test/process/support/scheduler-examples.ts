@@ -38,8 +38,8 @@ export interface SchedulerExample {
 }
 
 const GOCRON = "github.com/go-co-op/gocron/v2";
-const NODE_CRON = "node-cron@4.6.0";
-const NEST = ["@nestjs/common@12.6.3", "@nestjs/core@12.6.3", "@nestjs/schedule@12.0.4"];
+const NODE_CRON = "node-cron@4.7.0";
+const NEST = ["@nestjs/common@12.9.0", "@nestjs/core@12.9.0", "@nestjs/schedule@12.0.5"];
 
 export const SCHEDULER_EXAMPLES: readonly SchedulerExample[] = [
   {
@@ -103,7 +103,7 @@ export const SCHEDULER_EXAMPLES: readonly SchedulerExample[] = [
       if (why !== null) return why;
       // The unpacked application starts in half the time.
       const unpack = ["-Djarmode=tools", "-jar", "examples/target/jobs-1.jar", "extract", "--destination", "jobs"];
-      return tryInstall("Java 17", "java", unpack, directory);
+      return tryInstall("Java 25", "java", unpack, directory);
     },
     command: (directory) => [
       "java",
