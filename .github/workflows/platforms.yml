@@ -81,6 +81,6 @@ jobs:
           mvn -B -q dependency:copy -DoutputDirectory=.cache/junit \
             -Dartifact=org.junit.platform:junit-platform-console-standalone:6.1.3
           find clients/java/client/src/main/java -name '*.java' >.cache/sources
-          javac -encoding UTF-8 -cp .cache/junit/*.jar -d .cache/classes @.cache/sources \
+          javac --release 25 -cp .cache/junit/*.jar -d .cache/classes @.cache/sources \
             test/clients/drivers/{FakeSidecarTest,CapturedLog}.java
           java -jar .cache/junit/*.jar execute --class-path .cache/classes --select-class FakeSidecarTest --fail-if-no-tests
