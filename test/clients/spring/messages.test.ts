@@ -14,11 +14,18 @@ import { compileModules, compileSources, downloadJars, JVM_OPTIONS } from "../ja
 import { Application, duringTask, failureOfTests, LINT, STARTER } from "./application.ts";
 
 const VERSIONS = [
-  { boot: "3.5.7", junit: "1.12.2", integration: "6.5.2", kafka: "org.springframework.kafka:spring-kafka:3.3.10" },
-  { boot: "4.2.1", junit: "6.1.3", integration: "7.2.1", kafka: `${STARTER}-kafka:4.2.1` },
+  {
+    boot: "3.5.7",
+    broker: "6.1.8",
+    junit: "1.12.2",
+    integration: "6.5.2",
+    kafka: "org.springframework.kafka:spring-kafka:3.3.10",
+  },
+  { boot: "4.2.1", broker: "6.4.1", junit: "6.1.3", integration: "7.2.1", kafka: `${STARTER}-kafka:4.2.1` },
 ];
-const ACTIVEMQ = "org.apache.activemq:activemq-broker:6.4.1";
-const BROKERS = ["org.springframework.kafka:spring-kafka-test:4.2.1", ACTIVEMQ];
+/** A broker inside the application must match the client that its Spring Boot selects. */
+const activeMq = (version: string): string => `org.apache.activemq:activemq-broker:${version}`;
+const BROKERS = ["org.springframework.kafka:spring-kafka-test:4.2.1", activeMq("6.4.1")];
 
 const LISTENERS = [
   {
@@ -93,7 +100,7 @@ describeWithJava.each(VERSIONS)("messages in Spring Boot $boot (needs javac and 
       `org.springframework.integration:spring-integration-jms:${versions.integration}`,
       `org.junit.platform:junit-platform-console:${versions.junit}`,
       versions.kafka,
-      ACTIVEMQ,
+      activeMq(versions.broker),
     ]);
     const programs = compileSources(sourcesIn("messages"), [...modules, jars], LINT);
     classPath = [programs, ...modules, jars].join(delimiter);

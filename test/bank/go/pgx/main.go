@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"log"
-	"net/url"
 	"os"
 
 	tenure "example.com/tenure/clients/go"
@@ -64,8 +63,8 @@ func work(ctx context.Context, pool *pgxpool.Pool) (err error) {
 func main() {
 	ctx := context.Background()
 	address := "127.0.0.1:" + os.Getenv("DATABASE_PORT")
-	query := url.Values{"sslmode": {"disable"}, "options": {os.Getenv("PGOPTIONS")}}
-	pool, err := pgxpool.New(ctx, "postgresql://postgres@"+address+"/postgres?"+query.Encode())
+	// pgx reads the isolation level from PGOPTIONS.
+	pool, err := pgxpool.New(ctx, "postgresql://postgres@"+address+"/postgres?sslmode=disable")
 	if err != nil {
 		log.Fatal(err)
 	}
