@@ -93,6 +93,11 @@ describe.skipIf(process.platform !== "linux")(".ci/run (needs Linux)", () => {
 
   it.for([
     ["a test fails", `${PASS} it("fails", () => expect(1).toBe(2));`, "1 passed, 1 failed"],
+    [
+      "a failure has a long message",
+      `${PASS} it("fails", () => expect.fail("line\\n".repeat(1e5)));`,
+      "1 passed, 1 failed",
+    ],
     ["a skip is forbidden", PASS + skip("needs helm"), "1 passed, 1 failed, 1 skipped"],
     ["every test is skipped", skip("needs root and cgroup v1"), "0 passed, 1 failed, 1 skipped"],
     ["the only Vitest process is killed", KILL, "0 passed, 1 failed"],
