@@ -9,8 +9,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.18.0
-    helm.sh/chart: tenure-0.18.0
+    app.kubernetes.io/version: 0.19.0
+    helm.sh/chart: tenure-0.19.0
 spec:
   maxUnavailable: 1
   selector:
@@ -32,8 +32,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.18.0
-    helm.sh/chart: tenure-0.18.0
+    app.kubernetes.io/version: 0.19.0
+    helm.sh/chart: tenure-0.19.0
     tenure/group: app
   annotations:
     helm.sh/resource-policy: keep
@@ -51,8 +51,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.18.0
-    helm.sh/chart: tenure-0.18.0
+    app.kubernetes.io/version: 0.19.0
+    helm.sh/chart: tenure-0.19.0
 data:
   worker.mjs: | (as in charts/tenure/scripts)
 ---
@@ -66,8 +66,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.18.0
-    helm.sh/chart: tenure-0.18.0
+    app.kubernetes.io/version: 0.19.0
+    helm.sh/chart: tenure-0.19.0
     tenure/group: app
   annotations:
     helm.sh/resource-policy: keep
@@ -91,8 +91,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.18.0
-    helm.sh/chart: tenure-0.18.0
+    app.kubernetes.io/version: 0.19.0
+    helm.sh/chart: tenure-0.19.0
     tenure/group: app
   annotations:
     helm.sh/resource-policy: keep
@@ -114,8 +114,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.18.0
-    helm.sh/chart: tenure-0.18.0
+    app.kubernetes.io/version: 0.19.0
+    helm.sh/chart: tenure-0.19.0
     tenure/group: app
 spec:
   type: ClusterIP
@@ -140,8 +140,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.18.0
-    helm.sh/chart: tenure-0.18.0
+    app.kubernetes.io/version: 0.19.0
+    helm.sh/chart: tenure-0.19.0
 spec:
   serviceName: "app-peers"
   podManagementPolicy: Parallel
@@ -175,7 +175,7 @@ spec:
           type: RuntimeDefault
       initContainers:
         - name: tenure
-          image: "tenure:0.18.0"
+          image: "tenure:0.19.0"
           imagePullPolicy: IfNotPresent
           resources:
             limits:
@@ -262,7 +262,7 @@ spec:
           restartPolicy: Always
       containers:
         - name: app
-          image: "tenure:0.18.0"
+          image: "tenure:0.19.0"
           imagePullPolicy: IfNotPresent
           command: [node, /opt/worker/worker.mjs]
           env:
@@ -331,8 +331,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.18.0
-    helm.sh/chart: tenure-0.18.0
+    app.kubernetes.io/version: 0.19.0
+    helm.sh/chart: tenure-0.19.0
 spec:
   isCA: true
   commonName: tenure peers CA
@@ -353,8 +353,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.18.0
-    helm.sh/chart: tenure-0.18.0
+    app.kubernetes.io/version: 0.19.0
+    helm.sh/chart: tenure-0.19.0
 spec:
   secretName: "app-peers-tls"
   # Flagger would give the serving pods a copy of the Secret, which misses a renewal.
@@ -383,8 +383,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.18.0
-    helm.sh/chart: tenure-0.18.0
+    app.kubernetes.io/version: 0.19.0
+    helm.sh/chart: tenure-0.19.0
 spec:
   selfSigned: {}
 ---
@@ -398,8 +398,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.18.0
-    helm.sh/chart: tenure-0.18.0
+    app.kubernetes.io/version: 0.19.0
+    helm.sh/chart: tenure-0.19.0
 spec:
   ca: { secretName: app-peers-issuer }
 ---
@@ -413,8 +413,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.18.0
-    helm.sh/chart: tenure-0.18.0
+    app.kubernetes.io/version: 0.19.0
+    helm.sh/chart: tenure-0.19.0
   annotations:
     helm.sh/hook: test
     helm.sh/hook-weight: "-1"
@@ -432,8 +432,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.18.0
-    helm.sh/chart: tenure-0.18.0
+    app.kubernetes.io/version: 0.19.0
+    helm.sh/chart: tenure-0.19.0
     sidecar.istio.io/inject: "false"
     tenure/test: app
   annotations:
@@ -446,7 +446,7 @@ spec:
   enableServiceLinks: false
   containers:
     - name: holder
-      image: "tenure:0.18.0"
+      image: "tenure:0.19.0"
       imagePullPolicy: IfNotPresent
       resources:
         limits:

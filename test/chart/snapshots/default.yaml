@@ -9,8 +9,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.18.0
-    helm.sh/chart: tenure-0.18.0
+    app.kubernetes.io/version: 0.19.0
+    helm.sh/chart: tenure-0.19.0
 spec:
   maxUnavailable: 1
   selector:
@@ -32,8 +32,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.18.0
-    helm.sh/chart: tenure-0.18.0
+    app.kubernetes.io/version: 0.19.0
+    helm.sh/chart: tenure-0.19.0
 automountServiceAccountToken: false
 ---
 # Source: tenure/templates/rights.yaml
@@ -46,8 +46,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.18.0
-    helm.sh/chart: tenure-0.18.0
+    app.kubernetes.io/version: 0.19.0
+    helm.sh/chart: tenure-0.19.0
     tenure/group: app
   annotations:
     helm.sh/resource-policy: keep
@@ -65,8 +65,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.18.0
-    helm.sh/chart: tenure-0.18.0
+    app.kubernetes.io/version: 0.19.0
+    helm.sh/chart: tenure-0.19.0
 data:
   worker.mjs: | (as in charts/tenure/scripts)
 ---
@@ -80,8 +80,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.18.0
-    helm.sh/chart: tenure-0.18.0
+    app.kubernetes.io/version: 0.19.0
+    helm.sh/chart: tenure-0.19.0
 rules:
   # RBAC cannot restrict `create` to a resource name.
   - { apiGroups: [""], resources: [secrets], verbs: [create] }
@@ -97,8 +97,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.18.0
-    helm.sh/chart: tenure-0.18.0
+    app.kubernetes.io/version: 0.19.0
+    helm.sh/chart: tenure-0.19.0
     tenure/group: app
   annotations:
     helm.sh/resource-policy: keep
@@ -122,8 +122,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.18.0
-    helm.sh/chart: tenure-0.18.0
+    app.kubernetes.io/version: 0.19.0
+    helm.sh/chart: tenure-0.19.0
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: app-certs }
 subjects:
   - { kind: ServiceAccount, name: app-certs, namespace: "default" }
@@ -138,8 +138,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.18.0
-    helm.sh/chart: tenure-0.18.0
+    app.kubernetes.io/version: 0.19.0
+    helm.sh/chart: tenure-0.19.0
     tenure/group: app
   annotations:
     helm.sh/resource-policy: keep
@@ -161,8 +161,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.18.0
-    helm.sh/chart: tenure-0.18.0
+    app.kubernetes.io/version: 0.19.0
+    helm.sh/chart: tenure-0.19.0
     tenure/group: app
 spec:
   type: ClusterIP
@@ -187,8 +187,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.18.0
-    helm.sh/chart: tenure-0.18.0
+    app.kubernetes.io/version: 0.19.0
+    helm.sh/chart: tenure-0.19.0
 spec:
   serviceName: "app-peers"
   podManagementPolicy: Parallel
@@ -222,7 +222,7 @@ spec:
           type: RuntimeDefault
       initContainers:
         - name: tenure
-          image: "tenure:0.18.0"
+          image: "tenure:0.19.0"
           imagePullPolicy: IfNotPresent
           resources:
             limits:
@@ -309,7 +309,7 @@ spec:
           restartPolicy: Always
       containers:
         - name: app
-          image: "tenure:0.18.0"
+          image: "tenure:0.19.0"
           imagePullPolicy: IfNotPresent
           command: [node, /opt/worker/worker.mjs]
           env:
@@ -378,8 +378,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.18.0
-    helm.sh/chart: tenure-0.18.0
+    app.kubernetes.io/version: 0.19.0
+    helm.sh/chart: tenure-0.19.0
     tenure/certificates: app
   annotations:
     # Unless Argo CD prunes, the Job of the previous version remains.
@@ -404,7 +404,7 @@ spec:
       enableServiceLinks: false
       containers:
         - name: certificates
-          image: "tenure:0.18.0"
+          image: "tenure:0.19.0"
           imagePullPolicy: IfNotPresent
           resources:
             limits:
@@ -449,8 +449,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.18.0
-    helm.sh/chart: tenure-0.18.0
+    app.kubernetes.io/version: 0.19.0
+    helm.sh/chart: tenure-0.19.0
 spec:
   schedule: "0 3 17 1,7 *"
   concurrencyPolicy: Forbid
@@ -474,7 +474,7 @@ spec:
           enableServiceLinks: false
           containers:
             - name: certificates
-              image: "tenure:0.18.0"
+              image: "tenure:0.19.0"
               imagePullPolicy: IfNotPresent
               resources:
                 limits:
@@ -520,8 +520,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.18.0
-    helm.sh/chart: tenure-0.18.0
+    app.kubernetes.io/version: 0.19.0
+    helm.sh/chart: tenure-0.19.0
   annotations:
     helm.sh/hook: test
     helm.sh/hook-weight: "-1"
@@ -539,8 +539,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.18.0
-    helm.sh/chart: tenure-0.18.0
+    app.kubernetes.io/version: 0.19.0
+    helm.sh/chart: tenure-0.19.0
     sidecar.istio.io/inject: "false"
     tenure/test: app
   annotations:
@@ -553,7 +553,7 @@ spec:
   enableServiceLinks: false
   containers:
     - name: holder
-      image: "tenure:0.18.0"
+      image: "tenure:0.19.0"
       imagePullPolicy: IfNotPresent
       resources:
         limits:
