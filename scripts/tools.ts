@@ -3,8 +3,9 @@
  *
  * - `npm run tools` installs the common tools.
  * - `npm run tools -- NAME...` installs the named tools.
- * - `npm run tools -- --all` also installs the optional ones: Helm 3, Docker Compose, kube-apiserver, etcd, MinIO,
- *   crane, supercronic, Node-RED, PostgreSQL 18, MySQL 8.4 and Prometheus. Debian's Prometheus cannot discover pods.
+ * - `npm run tools -- --all` also installs the optional ones: Helm 3, Docker Compose, Kubernetes' control plane, etcd,
+ *   MinIO, crane, supercronic, Node-RED, PostgreSQL 18, MySQL 8.4 and Prometheus. Debian's Prometheus cannot discover
+ *   pods.
  * - `npm run tools -- bench-etcd` builds the current etcd for the benchmarks. No test needs it, so `--all` omits it.
  *
  * Each tool is a Go program with a pinned version, in a folder of .cache/tools that is named after that version. If
@@ -101,6 +102,20 @@ const TABLE = {
     conda: "kubernetes-server",
     // Without this flag, the server reports version 0.0.0, which Helm rejects.
     ldflags: `-X ${VERSION_PACKAGE}.gitVersion=v${API_SERVER_VERSION}`,
+    slow: true,
+  },
+  "kube-scheduler": {
+    path: "k8s.io/kubernetes/cmd/kube-scheduler",
+    version: `v${API_SERVER_VERSION}`,
+    module: "k8s.io/kubernetes",
+    conda: "kubernetes-server",
+    slow: true,
+  },
+  "kube-controller-manager": {
+    path: "k8s.io/kubernetes/cmd/kube-controller-manager",
+    version: `v${API_SERVER_VERSION}`,
+    module: "k8s.io/kubernetes",
+    conda: "kubernetes-server",
     slow: true,
   },
 } as const satisfies Readonly<Record<string, Tool>>;
