@@ -16,8 +16,7 @@ updates:
         exclude-patterns: ["@kubernetes/client-node"]
       development: { dependency-type: development, update-types: [minor, patch] }
     ignore:
-      # These follow the Node.js version of the image.
-      - { dependency-name: node, update-types: ["version-update:semver-major"] }
+      # This follows the Node.js version of the image.
       - { dependency-name: "@types/node", update-types: ["version-update:semver-major"] }
   - package-ecosystem: github-actions
     directory: /

@@ -83,10 +83,11 @@ async function nodeIn(image: string): Promise<Package> {
   const program = prefix === undefined ? "" : await readFile(join(prefix, "bin", "node"), "latin1");
   const version = /node\.js\/v(\d+\.\d+\.\d+)/u.exec(program)?.[1] ?? "unknown";
   if (version === "unknown") console.warn("the bill of materials lacks the version of the runtime image's Node.js");
-  // An image may omit the license. The `node` package has that of the same major version.
-  const own = join(dirname(import.meta.dirname), "node_modules/node/node_modules", `node-linux-${process.arch}`);
-  const directory = [prefix ?? own, own].find((path) => existsSync(join(path, "LICENSE"))) ?? image;
-  return { directory, name: "node", version, license: "MIT" };
+  // An image may omit the license. The Node.js of the build image, which runs this script, has the same major version.
+  const own = dirname(dirname(process.execPath));
+  const directory = [prefix ?? own, own].find((path) => existsSync(join(path, "LICENSE")));
+  if (directory === undefined) console.warn("the license notices lack the text of Node.js, which neither image has");
+  return { directory: directory ?? image, name: "node", version, license: "MIT" };
 }
 
 /** @param toolchain a directory with the VERSION and LICENSE of the Go release that compiled the programs */

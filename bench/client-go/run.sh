@@ -16,4 +16,4 @@ trap '"$machine/cluster" down; rm -r "$work"' EXIT
 "$machine/cluster" up
 "$machine/dockerfile.sh" tenure:test "$work/sidecar.tar"
 "$machine/cluster" load-image "$work/sidecar.tar" "$work/worker.tar"
-"$machine/cluster" exec "$project/node_modules/node/bin/node" "$here/main.ts" "$@"
+"$machine/cluster" exec node "$here/main.ts" "$@"

@@ -85,13 +85,12 @@ describe("status", () => {
 
 describe("a command", () => {
   it("names the required Node version when Node is too old", async () => {
-    const { engines } = manifest;
-    const old = { NODE_OPTIONS: "--import=data:text/javascript,delete%20Promise.withResolvers" };
+    const required = Number(manifest.engines.node.replace(">=", ""));
+    const found = `${required - 1}.9.0`;
+    const source = `Object.defineProperty(process.versions, "node", { value: "${found}" })`;
+    const old = { NODE_OPTIONS: `--import=data:text/javascript,${encodeURIComponent(source)}` };
     const { status, stderr } = await runMain(["status"], { ...old, TENURE_HTTP_PORT: String(await reserveDeadPort()) });
-    expect(stderr).toBe(
-      `tenure: commands require Node.js ${engines.node.replace(">=", "")} or later; found ${process.versions.node}. ` +
-        "In a clone, run node_modules/.bin/node dist/main.js\n",
-    );
+    expect(stderr).toBe(`tenure requires Node.js ${required} or later, but this is ${found}. Upgrade Node.js.\n`);
     expect(status).toBe(1);
   });
 });

@@ -16,7 +16,7 @@ certificates=/etc/ssl/certs/ca-certificates.crt
 
 images=${XDG_CACHE_HOME:-$HOME/.cache}/test-cluster/images
 inputs=$(
-  echo "$name" && go version && npm --version
+  echo "$name" && go version && node --version && npm --version
   sed -n 's/^!//p' "$project/.dockerignore" |
     tar --sort=name --mtime=@0 -C "$project" -c Dockerfile test/cluster/machine/dockerfile.sh -T - | sha256sum
 )
@@ -34,7 +34,8 @@ fi
 buildah() { BUILDAH_ISOLATION=chroot command buildah --root "$work/images" --runroot "$work/run" --storage-driver vfs "$@"; }
 
 add_node() { # root, directory
-  local node=$project/node_modules/node/bin/node library
+  local node library
+  node=$(node --print process.execPath)
   install -D "$node" "$1$2/node"
   for library in $(ldd "$node" | grep -o '/[^ ]*'); do install -D "$library" "$1$library"; done
   install -m 644 /etc/ld.so.cache "$1/etc/"
@@ -49,6 +50,8 @@ add_shell() { # root
 
 fill_build() { # root
   add_node "$1" /usr/local/bin
+  # The real image has the license here, but not every installation of Node.js has one to copy.
+  echo "A stand-in for the license of Node.js" >"$1/usr/local/LICENSE"
   add_shell "$1"
   ln -s ../lib/npm/bin/npm-cli.js "$1/usr/local/bin/npm"
   install -D -m 644 "$certificates" "$1$certificates"
