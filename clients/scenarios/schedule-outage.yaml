@@ -1,13 +1,13 @@
-# A schedule outlasts an outage, which it logs, and a rollback of the sidecar. It keeps its cursor.
+# A schedule outlasts an outage, which it logs. It keeps its cursor.
 - { lock: report }
 - { sidecar: is unreachable }
 - { program: keeps a schedule, call: a, cron: "@daily" }
 - { logs: "http://127.0.0.1:", once: true }
 - { sidecar: recovers }
 - { asks: {} }
-- { sidecar: is older }
+- { sidecar: fails }
 - { quiet: 1500, requests: 3 }
-- { sidecar: is upgraded }
+- { sidecar: recovers }
 - { sidecar: holds, token: 7 }
 - { plans: { run: { dueAt: 1767225600000, attemptsLeft: 0 } } }
 - { seen: held, call: a, token: 7 }

@@ -56,7 +56,7 @@ export class FakeLeaderRoutes {
   #fail(lock: FakeLock, token: number): Reply {
     if (token !== lock.token) return failure(409, "not_holder");
     this.failures += 1;
-    return this.#state.isOlder ? NO_ROUTE : [200, {}];
+    return [200, {}];
   }
 
   #extend(lock: FakeLock, token: number): Reply {

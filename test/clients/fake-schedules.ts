@@ -56,7 +56,7 @@ export class FakeSchedules {
       "a parameter is unknown",
     );
     this.#state.requests += 1;
-    if (this.#state.isOlder) return NO_ROUTE;
+    if (this.#state.lacksLockApi) return NO_ROUTE;
 
     const code = this.#state.takeRejection();
     if (code !== null) return [ERRORS[code].status, { error: { code, message: ERRORS[code].message } }];

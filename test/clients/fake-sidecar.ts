@@ -44,8 +44,6 @@ export type Action =
   | LockAction
   | "grants all"
   | "lacks the lock API"
-  | "is older"
-  | "is upgraded"
   | "is in the pod of a Job"
   | "forgets the priority"
   | "hangs"
@@ -270,10 +268,6 @@ export class FakeSidecar {
         return state.grantAll(token);
       case "lacks the lock API":
         state.lacksLockApi = true;
-        return;
-      case "is older":
-      case "is upgraded":
-        state.isOlder = action === "is older";
         return;
       case "is in the pod of a Job":
         state.isJobPod = true;

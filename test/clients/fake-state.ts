@@ -100,10 +100,8 @@ export class FakeState {
   readonly violations: string[] = [];
   readonly onRelease: (release: ReleaseRecord) => void;
   health: Health = "healthy";
-  /** Whether `/session` returns 404, and `/leader` announces no lease. */
+  /** Whether `/session` and `/schedule` return 404, and `/leader` announces no lease. */
   lacksLockApi = false;
-  /** Whether `/schedule` and `/fail` return 404. */
-  isOlder = false;
   isJobPod = false;
   /** The time left in each grant and renewal of a named lock. */
   namedLeaseMs = LEASE_MS;

@@ -158,12 +158,12 @@ describe.skipIf(NEEDS !== "")(`tenure-run --schedule${NEEDS}`, { timeout: HANG_T
     expect(await startTenureRun(sidecar.url, [...SCHEDULE, "--attempts=3", "--", "/missing"]).exited).toBe(127);
   });
 
-  it("names the version that an older sidecar lacks", async () => {
+  it("fails at an address without the lock API", async () => {
     const { sidecar, start } = await setUp();
-    sidecar.play("is older");
+    sidecar.play("lacks the lock API");
     const run = start("true");
     expect(await run.exited).toBe(125);
-    expect(run.output).toContain("schedule needs a sidecar of tenure 0.18.0 or later");
+    expect(run.output).toContain("needs the lock API of tenure. Check TENURE_URL");
   });
 
   it("runs each of two jobs once at its due time, with two processes for each", { timeout: 180_000 }, async () => {

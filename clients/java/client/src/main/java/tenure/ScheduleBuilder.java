@@ -58,7 +58,7 @@ public final class ScheduleBuilder {
      * logged as an error, and ends the schedule.
      *
      * @throws IllegalArgumentException if the name, the expression or an option is invalid
-     * @throws LockUnknownException if the sidecar is too old, or rejects schedules in this pod
+     * @throws LockUnknownException if the address has no lock API, or the sidecar rejects schedules in this pod
      */
     public Schedule start(Schedule.Work work) {
         return start(work, true);
