@@ -1,7 +1,8 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { MAX_JOB_KEEP_MS, MAX_JOB_OCCURRENCES, MAX_JOB_RECORDS } from "../../../../src/base/limits.ts";
-import { hasExpired, mergeRecords, recordAfter, refusalOf } from "../../../../src/core/job-records/rules.ts";
+import { mergeRecords } from "../../../../src/core/job-records/merge.ts";
+import { hasExpired, recordAfter, refusalOf } from "../../../../src/core/job-records/rules.ts";
 import type { JobOperation } from "../../../../src/core/job-records/operation.ts";
 import { type JobRecord, JobTable } from "../../../../src/core/job-records/table.ts";
 import { amend, claim, CLOCKS, DAY_MS, isDuplicate, recordOf, T } from "./support.ts";

@@ -1,0 +1,64 @@
+/** What a schedule owes, has missed, or may have started in a lost group (J16, J19). */
+import { MAX_JOB_CLOCK_LEAD_MS, MAX_JOB_KEEP_MS } from "../../base/limits.ts";
+import { withState } from "./outcome.ts";
+import { withoutOpenRequest } from "./steering.ts";
+import { credibleMemory, isForgotten, type JobRecord, type MemoryValues } from "./table.ts";
+
+/** A mark expires even if the job keeps running, as it does under another scheduler. */
+export function hasMark({ schedule }: JobRecord, wallMs: number): boolean {
+  return schedule !== undefined && wallMs < schedule[1] + MAX_JOB_KEEP_MS;
+}
+
+/** @param newer the record that has the later run */
+export function mergeMarks(current: JobRecord, other: JobRecord, newer: JobRecord, wallMs: number): MemoryValues {
+  const ours = credibleMemory(current, wallMs + MAX_JOB_CLOCK_LEAD_MS);
+  const theirs = credibleMemory(other, wallMs + MAX_JOB_CLOCK_LEAD_MS);
+  const hasMissed = theirs.missed !== undefined && isNewMiss(current, theirs.missed, wallMs);
+  const isReplaced = isForgotten(other) && (hasMissed || isOutdated(current, other, wallMs));
+  return {
+    schedule: (isReplaced ? other.schedule : undefined) ?? newer.schedule ?? current.schedule ?? other.schedule,
+    missed: hasMissed ? other.missed : current.missed,
+    doubtUntil: (theirs.doubtUntil ?? 0) > (ours.doubtUntil ?? 0) ? other.doubtUntil : current.doubtUntil,
+  };
+}
+
+/**
+ * A pod that lacks the record must not move a current mark past an occurrence that is owed. It may bring back a mark
+ * that a wrong clock has put too far ahead, but not into the past (J6).
+ */
+function isOutdated(current: JobRecord, { schedule }: JobRecord, wallMs: number): boolean {
+  if (schedule === undefined) return false;
+  if (!hasMark(current, wallMs) || current.schedule?.[0] !== schedule[0]) return true;
+  return schedule[1] < current.schedule[1] && schedule[1] > wallMs;
+}
+
+/** The pod that has found a miss may have an outdated record, so the leader's own decides. */
+export function isNewMiss(
+  record: JobRecord,
+  [firstAt, lastAt]: readonly [number, number, ...number[]],
+  wallMs: number,
+): boolean {
+  const horizon = wallMs + MAX_JOB_CLOCK_LEAD_MS;
+  const [, reportedAt = 0] = credibleMemory(record, horizon).missed ?? [];
+  const floor = record.floor ?? 0;
+  if (lastAt <= reportedAt || (floor >= firstAt && floor <= horizon)) return false;
+  return !record.occurrences.some(([dueAt]) => dueAt >= firstAt && dueAt <= lastAt);
+}
+
+/** Whether a lost group may have started the first of the occurrences that the record has as missed. */
+export function isMissInDoubt({ missed, doubtUntil = -1 }: JobRecord): boolean {
+  return missed !== undefined && missed[0] <= doubtUntil;
+}
+
+/**
+ * Returns a record that may lack the last claims of a lost group, for the next group.
+ *
+ * @param untilMs the time after which the lost group could start no run
+ */
+export function inDoubt(record: JobRecord, untilMs: number): JobRecord {
+  const doubted = { ...withoutOpenRequest(record), doubtUntil: untilMs };
+  // The claim that was withdrawn may have been made again.
+  const { run, state, durationMs, attemptsLeft = 0 } = record;
+  if (run === null || state !== "failed" || durationMs !== undefined || attemptsLeft === 0) return doubted;
+  return { ...withState(doubted, run, "running"), attemptsLeft: attemptsLeft - 1 };
+}

@@ -1,0 +1,62 @@
+/** Combines two records of one job (J5). Each function returns what `current` has, unless `other` adds to it. */
+import { prevailingAttempt } from "./attempts.ts";
+import { type History, historyOf, type ListedRun, trimmed, withHistory } from "./history.ts";
+import { mergeMarks } from "./marks.ts";
+import { mergeSteering } from "./steering.ts";
+import { isRunning, type JobRecord, MEMORY_FIELDS, memoryOf, type RunState } from "./table.ts";
+
+/**
+ * @param other a record from another group, or an empty one with which a pod changes the job's schedule (J16, J20, J21)
+ */
+export function mergeRecords(current: JobRecord | undefined, other: JobRecord, wallMs = Infinity): JobRecord {
+  if (current === undefined) return other;
+  const merged = mergeRuns(current, other);
+  const memory = { ...mergeMarks(current, other, merged, wallMs), ...mergeSteering(current, other, wallMs) };
+  if (MEMORY_FIELDS.every((field) => merged[field] === memory[field])) return merged;
+
+  // A request is the only field that a merger can remove.
+  const { request: _, ...rest } = merged;
+  return { ...rest, ...memoryOf(memory) };
+}
+
+function mergeRuns(current: JobRecord, other: JobRecord): JobRecord {
+  const ours = historyOf(current);
+  const theirs = historyOf(other);
+  const floors = [ours.floor, theirs.floor].filter((floor) => floor !== null);
+  const floor = floors.length === 0 ? null : Math.max(...floors);
+  const prevailing = prevailingAttempt(current, other);
+  const known = ours.runs.map((each) => mergeRun(each, theirs, prevailing));
+  const isKnown = new Set(known.map(({ dueAt }) => dueAt));
+  const missing = theirs.runs.filter(({ dueAt }) => !isKnown.has(dueAt) && dueAt > (floor ?? -1));
+  const addsOutcome = other.run === current.run && isRunning(current.state) && hasEnded(other.state ?? "unknown");
+  const newer = prevailing ?? (addsOutcome || other.startedAt > current.startedAt ? other : current);
+  const isUnchanged = missing.length === 0 && floor === ours.floor && known.every((run, at) => run === ours.runs[at]);
+  if (newer === current && isUnchanged) return current;
+  const history = trimmed({ runs: [...known, ...missing], floor });
+  const state = history.runs.find(({ run }) => run === newer.run)?.state ?? "unknown";
+  return withHistory(state === "unknown" ? newer : { ...newer, state }, history);
+}
+
+/**
+ * An occurrence stays failed only if the other record rules out that a retry has started (J10).
+ *
+ * @param prevailing the record whose attempt prevails, if both count the attempts of one occurrence (J15).
+ */
+function mergeRun(ours: ListedRun, { runs, floor }: History, prevailing: JobRecord | null): ListedRun {
+  const theirs = runs.find(({ dueAt }) => dueAt === ours.dueAt);
+  if (theirs === undefined) {
+    return ours.state === "failed" && ours.dueAt <= (floor ?? -1) ? { ...ours, state: "unknown" } : ours;
+  }
+  // Nothing may follow a success, even if the other group has given up the same run as interrupted.
+  if (ours.state === "succeeded") return ours;
+  if (theirs.state === "succeeded") return theirs;
+  if (theirs.run === ours.run) return isRunning(ours.state) && hasEnded(theirs.state) ? theirs : ours;
+  if (prevailing?.dueAt === ours.dueAt) return prevailing.run === theirs.run ? theirs : ours;
+  // A first run that is still listed as running may yet report the failure that the other group has retried.
+  const mayFail = ours.state === "failed" || (ours.state === "running" && theirs.state !== "running");
+  return mayFail && theirs.state !== "failed" ? theirs : ours;
+}
+
+function hasEnded(state: RunState): boolean {
+  return !isRunning(state) && state !== "unknown";
+}
