@@ -1,0 +1,70 @@
+/**
+ * Chooses the form of the job records for each write of a Lease object. The records must never cost the group its
+ * lease, so a write that the API server rejects is repeated at once with a smaller form (J19).
+ */
+import { messageOf, TenureError } from "../../base/errors.ts";
+import { MAX_LEASE_JOBS_BYTES, MAX_MARKS_BYTES } from "../../base/limits.ts";
+import type { GroupRecord } from "../../ports/group-lease.ts";
+import type { Observer } from "../../ports/observer.ts";
+import { type Encoded, encodeMarkCount, encodeMarks, encodeRelease } from "./job-records.ts";
+
+/** After a rejection, this many writes use the form that was accepted. */
+const REDUCED_WRITES = 20;
+
+export class JobsAnnotation {
+  readonly #observer: Observer | undefined;
+  #reduced = { skippedForms: 0, writesLeft: 0 };
+  #hasSurplus = false;
+
+  constructor(observer: Observer | undefined) {
+    this.#observer = observer;
+  }
+
+  /** @param send writes the Lease with this value of the annotation */
+  async write<T>(record: GroupRecord, send: (text: string | undefined) => Promise<T>): Promise<T> {
+    const forms = formsOf(record);
+    const first = this.#reduced.writesLeft > 0 ? Math.min(this.#reduced.skippedForms, forms.length - 1) : 0;
+    this.#reduced.writesLeft -= 1;
+
+    let rejection: unknown = null;
+    for (const [at, { text, omitted }] of [...forms.entries()].slice(first)) {
+      try {
+        const result = await send(text);
+        if (at > first) this.#onRejection(at, omitted, rejection);
+        else if (at === 0) this.#reportSurplus(omitted);
+        return result;
+      } catch (error) {
+        if (!isRejection(error)) throw error;
+        rejection = error;
+      }
+    }
+    throw rejection;
+  }
+
+  #onRejection(skippedForms: number, count: number, error: unknown): void {
+    this.#reduced = { skippedForms, writesLeft: REDUCED_WRITES };
+    this.#observer?.observe({ kind: "jobRecordsOmitted", count, rejection: messageOf(error) });
+  }
+
+  #reportSurplus(count: number): void {
+    if (count > 0 && !this.#hasSurplus) this.#observer?.observe({ kind: "jobRecordsOmitted", count });
+    this.#hasSurplus = count > 0;
+  }
+}
+
+/** The most complete form comes first. The last one is what the previous release writes. */
+function formsOf({ jobs, marks }: GroupRecord): readonly Encoded[] {
+  if (jobs !== undefined) {
+    const release = encodeRelease(jobs, MAX_LEASE_JOBS_BYTES);
+    return release.plain === undefined ? [release] : [release, release.plain];
+  }
+
+  if (marks === undefined) return [{ text: undefined, omitted: 0 }];
+  const counted = encodeMarkCount(marks);
+  return [encodeMarks(marks, MAX_MARKS_BYTES), counted, { text: undefined, omitted: counted.omitted }];
+}
+
+/** Such a write has certainly had no effect. */
+function isRejection(error: unknown): boolean {
+  return error instanceof Error && error.cause instanceof TenureError && error.cause.code === "kubernetes_forbidden";
+}

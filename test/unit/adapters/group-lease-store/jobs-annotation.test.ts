@@ -1,0 +1,76 @@
+import { expect, it } from "vitest";
+import { decodeJobs, decodeMarks } from "../../../../src/adapters/group-lease-store/job-records.ts";
+import { JobsAnnotation } from "../../../../src/adapters/group-lease-store/jobs-annotation.ts";
+import { type ErrorCode, TenureError } from "../../../../src/base/errors.ts";
+import { emptyRecord, type JobRecord } from "../../../../src/core/job-records/table.ts";
+import type { GroupRecord } from "../../../../src/ports/group-lease.ts";
+import type { NodeEvent } from "../../../../src/ports/observer.ts";
+
+const GROUP: GroupRecord = {
+  groupId: "f".repeat(32),
+  tokenBase: 1,
+  isReleased: false,
+  durationMs: 1_000,
+  leader: null,
+  holder: null,
+};
+
+const schedules = (count: number): JobRecord[] =>
+  Array.from({ length: count }, (_, at) => ({ ...emptyRecord(`tenant-${at}`, "app-0"), schedule: [at, at] }));
+const marked = (count: number): GroupRecord => ({ ...GROUP, marks: { writtenAt: 1, jobs: schedules(count) } });
+
+/** An API server that fails each write whose annotation is longer than the limit. */
+function serverWith(limit: number, code: ErrorCode = "kubernetes_forbidden") {
+  const events: NodeEvent[] = [];
+  const sent: (string | undefined)[] = [];
+  const annotation = new JobsAnnotation({ observe: (event) => void events.push(event) });
+  const write = (record: GroupRecord) =>
+    annotation.write(record, (text) => {
+      sent.push(text);
+      if ((text?.length ?? 0) <= limit) return Promise.resolve(text);
+      const cause = new TenureError(code, "too long");
+      return Promise.reject(new TenureError("group_lease_unavailable", cause.message, { cause }));
+    });
+  return { events, sent, write };
+}
+
+it("a rejected copy is replaced at once by the number of its schedules, and is tried again later", async () => {
+  const { events, sent, write } = serverWith(100);
+  expect({ ...decodeMarks(await write(marked(40))).marks }).toEqual({ writtenAt: 1, omitted: 40, jobs: [] });
+  expect(events).toEqual([{ kind: "jobRecordsOmitted", count: 40, rejection: "too long" }]);
+
+  for (let round = 0; round < 20; round += 1) await write(marked(40));
+  expect(sent).toHaveLength(22);
+  await write(marked(40));
+  expect(sent).toHaveLength(24);
+});
+
+it("a write succeeds even if any annotation is rejected", async () => {
+  expect(await serverWith(0).write(marked(1))).toBeUndefined();
+});
+
+it("a rejected release is repeated without its compressed copy", async () => {
+  const { events, write } = serverWith(65_536);
+  const { jobs = [] } = decodeJobs(await write({ ...GROUP, isReleased: true, jobs: schedules(1_000) }));
+  expect(jobs.length).toBeGreaterThan(300);
+  expect(events).toMatchObject([{ kind: "jobRecordsOmitted", count: 1_000 - jobs.length }]);
+});
+
+it("a write that may have had an effect is not repeated", async () => {
+  const { sent, write } = serverWith(0, "kubernetes_unreachable");
+  await expect(write(marked(1))).rejects.toThrow("too long");
+  expect(sent).toHaveLength(1);
+});
+
+it("a write without schedules is sent once, and has no annotation", async () => {
+  const { sent, write } = serverWith(-1);
+  await expect(write(GROUP)).rejects.toThrow("too long");
+  expect(sent).toEqual([undefined]);
+});
+
+it("a surplus is logged once", async () => {
+  const { events, write } = serverWith(Infinity);
+  const { omitted } = decodeMarks(await write(marked(2_000))).marks ?? {};
+  await write(marked(2_000));
+  expect(events).toEqual([{ kind: "jobRecordsOmitted", count: omitted }]);
+});
