@@ -1,0 +1,96 @@
+/** Sends the marks, misses and terms of this pod's schedules to the Raft leader (J16). */
+import { MAX_JOB_RECORDS } from "../../../base/limits.ts";
+import type { MonotonicMs } from "../../../base/types.ts";
+import { isNewMiss } from "../../../core/job-records/marks.ts";
+import { emptyRecord, type JobRecord } from "../../../core/job-records/table.ts";
+import type { Clock } from "../../../ports/clock.ts";
+import type { NodeEvent } from "../../../ports/observer.ts";
+import { unixMs } from "../../../ports/wall-clock.ts";
+import { MissedRuns } from "../missed-runs.ts";
+import type { JobOperations } from "../operations.ts";
+import { MAX_WAIT_MS, type Plan } from "./plan.ts";
+import type { Terms } from "./terms.ts";
+
+/** A leader of the previous release records no miss, and a full table has no room for one, so the pod then reports it. */
+const MISS_DELAY_MS = 10_000;
+
+export interface RecorderOptions {
+  readonly podName: string;
+  readonly clock: Clock;
+  readonly jobs: JobOperations;
+  readonly observe: (event: NodeEvent) => void;
+}
+
+/** A leader can refuse a change, so the same one is not submitted again with every request. */
+export interface Submitted {
+  readonly key: string;
+  readonly at: MonotonicMs;
+}
+
+export class ScheduleRecorder {
+  readonly #options: RecorderOptions;
+  readonly #missed: MissedRuns;
+  /** The number of changes that the leader has not answered yet. */
+  #unanswered = 0;
+  #fullAt = -Infinity;
+
+  constructor(options: RecorderOptions) {
+    this.#options = options;
+    this.#missed = new MissedRuns(options);
+  }
+
+  /** Whether the leader has recently had no room for a new schedule. */
+  get isTableFull(): boolean {
+    return this.#options.clock.monotonic() - this.#fullAt < MAX_WAIT_MS;
+  }
+
+  /**
+   * Uses `restore`, because a leader of the previous release would reject a new kind of operation.
+   *
+   * @param terms null if the record does not need them
+   * @param last the result for the caller's previous plan
+   */
+  record(name: string, plan: Plan, terms: Terms | null, last: Submitted | null): Submitted | null {
+    const { mark, missed, abandonedRun } = plan;
+    if ((mark ?? missed ?? abandonedRun ?? terms) === null) return null;
+    const { clock, jobs, podName } = this.#options;
+    const key = `${mark?.[1]} ${missed?.[1]} ${abandonedRun}`;
+    const at = clock.monotonic();
+    if (last?.key === key && at - last.at < MAX_WAIT_MS) return last;
+
+    if (missed !== undefined && last?.key !== key) this.#reportUnlessRecorded(name, missed);
+    if (this.#unanswered >= MAX_JOB_RECORDS) return { key, at };
+    if (abandonedRun !== undefined)
+      jobs.submit(() => ({
+        kind: "finish",
+        name,
+        run: abandonedRun,
+        outcome: "failed",
+        durationMs: null,
+        givesUp: true,
+      }));
+
+    const now = unixMs(clock);
+    const record: JobRecord = {
+      ...emptyRecord(name, podName),
+      ...(mark && { schedule: mark }),
+      ...(missed && { missed: [...missed, now] }),
+      ...(terms && { terms, since: now }),
+    };
+    this.#unanswered += 1;
+    jobs.submit(
+      () => ({ kind: "restore", record }),
+      ({ kind }) => {
+        this.#unanswered -= 1;
+        if (kind === "full") this.#fullAt = clock.monotonic();
+      },
+    );
+    return { key, at };
+  }
+
+  #reportUnlessRecorded(name: string, [dueAt, lastDueAt]: NonNullable<Plan["missed"]>): void {
+    const isSettled = (record: JobRecord): boolean =>
+      !isNewMiss(record, [dueAt, lastDueAt], unixMs(this.#options.clock));
+    this.#missed.expect({ name, dueAt, ...(lastDueAt > dueAt && { lastDueAt }) }, isSettled, MISS_DELAY_MS);
+  }
+}

@@ -1,0 +1,268 @@
+/** `tenure jobs`, `run`, `pause` and `resume` in simulated groups: J20 and J21 of docs/internals/jobs.md. */
+import { describe, expect, it } from "vitest";
+import { present } from "../../src/base/assert.ts";
+import { TenureError } from "../../src/base/errors.ts";
+import { SCHEDULE_ATTEMPT_TIMEOUT_MS } from "../../src/base/limits.ts";
+import { calendarOf, recordedCalendar } from "../../src/features/jobs/schedule/calendar.ts";
+import { IMMEDIATE, UNREACHABLE } from "../simulation/engine/ports/memory-group-lease.ts";
+import { D } from "../support/timing.ts";
+import {
+  afterFirstRun,
+  DAILY,
+  DAY_MS,
+  ENDLESS,
+  HOUR_MS,
+  MINUTE_MS,
+  MINUTELY,
+  type Options,
+  Scheduled,
+} from "./support/scheduled.ts";
+
+describe("an operator", () => {
+  const FAILS = { workMs: 5, outcome: "failed" } as const;
+  const SUCCEEDS = { workMs: 5, outcome: "succeeded" } as const;
+  const iso = (at: number): string => new Date(at).toISOString();
+
+  /** Resolves to the command's result, or to the code of its error. */
+  async function settled<T>({ world }: Scheduled, command: Promise<T>, limitMs = 5 * MINUTE_MS): Promise<unknown> {
+    const results: unknown[] = [];
+    void command
+      .catch((error: unknown) => (error instanceof TenureError ? error.code : error))
+      .then((result) => results.push(result));
+    await world.until("the command has ended", () => results.length > 0, limitMs);
+    return results[0];
+  }
+  const run = (scheduled: Scheduled, pod: number, dueAt: number | null, force = false) =>
+    scheduled
+      .jobs(pod)
+      .steering.run("report", { due: dueAt === null ? null : iso(dueAt), force, isAbandoned: () => false, calendarOf });
+  const pause = (scheduled: Scheduled, paused: boolean, pod = 0) =>
+    settled(scheduled, scheduled.jobs(pod).steering.setPaused("report", paused));
+  const status = (scheduled: Scheduled) => scheduled.jobs(0).list("report").statuses?.[0];
+
+  it("backfills more dates than the record lists, from three pods at once, each with its attempts", async () => {
+    const work: Options["work"] = ({ attemptsLeft, dueAt }) =>
+      attemptsLeft === 1 && dueAt % (2 * DAY_MS) === 0 ? FAILS : { workMs: 500, outcome: "succeeded" };
+    const scheduled = await afterFirstRun(3, { attempts: 2, work });
+    const dates = Array.from({ length: 12 }, (_, at) => scheduled.dueAt - (at + 1) * DAY_MS);
+    const results = await settled(
+      scheduled,
+      Promise.all(dates.map((at, n) => run(scheduled, n % 3, at, true))),
+      10 * MINUTE_MS,
+    );
+    expect(results).toMatchObject(dates.map((dueAt) => ({ dueAt, outcome: "succeeded" })));
+    const counts = dates.map((at) => scheduled.starts.filter(({ dueAt }) => dueAt === at).length);
+    expect(counts).toEqual(dates.map((at) => (at % (2 * DAY_MS) === 0 ? 2 : 1)));
+    expect(scheduled.missed).toEqual([]);
+    expect(await settled(scheduled, run(scheduled, 1, scheduled.dueAt))).toBe("job_would_repeat");
+  });
+
+  it("gets the outcome of a run whose pod is lost", async () => {
+    const work: Options["work"] = ({ attemptsLeft, dueAt }) =>
+      attemptsLeft === 1 && dueAt % DAY_MS !== 0 ? ENDLESS() : { workMs: 5, outcome: "succeeded" };
+    const scheduled = await Scheduled.start(3);
+    for (const pod of [1, 2]) scheduled.follow(pod, { attempts: 2, work });
+    await scheduled.untilStarts(1);
+    const command = run(scheduled, 0, null);
+    await scheduled.untilStarts(2);
+    const pod = scheduled.starts[1]?.pod ?? 0;
+    scheduled.clients.get(pod)?.crash();
+    await scheduled.world.kill(pod, "lost");
+    expect(await settled(scheduled, command)).toMatchObject({ outcome: "succeeded" });
+    expect(scheduled.starts).toHaveLength(3);
+  });
+
+  it("is told if no pod follows the schedule, and the request does not start later", async () => {
+    const scheduled = await afterFirstRun(1);
+    scheduled.clients.get(0)?.stop();
+    expect(await settled(scheduled, run(scheduled, 0, null))).toBe("pod_unavailable");
+    scheduled.follow(0);
+    await scheduled.world.run(MINUTE_MS);
+    expect(scheduled.dueTimes).toEqual([0]);
+  });
+
+  it("keeps the remaining attempts through a long pause", async () => {
+    const scheduled = await afterFirstRun(1, { attempts: 2, work: () => FAILS });
+    expect(status(scheduled)).toMatchObject({ state: "waiting", attempt: 1, attempts: 2 });
+    await pause(scheduled, true);
+    await scheduled.world.run(SCHEDULE_ATTEMPT_TIMEOUT_MS + MINUTE_MS);
+    expect([scheduled.dueTimes, status(scheduled)?.state]).toEqual([[0], "paused"]);
+    expect(await settled(scheduled, run(scheduled, 0, null))).toBe("job_paused");
+    await pause(scheduled, false);
+    await scheduled.world.run(5_000);
+    expect([scheduled.dueTimes, status(scheduled)?.failure]).toEqual([[0, 0], "failed"]);
+  });
+
+  it("is alerted to a forgotten pause, then to the night that it has cost, until that night is run", async () => {
+    const scheduled = await afterFirstRun(1);
+    await pause(scheduled, true);
+    await scheduled.recreate(DAY_MS + 2 * HOUR_MS, {});
+    expect(status(scheduled)).toMatchObject({ failure: "paused", owedAt: scheduled.dueAt + DAY_MS });
+    await pause(scheduled, false);
+    await scheduled.world.run(5_000);
+    expect([scheduled.missed, status(scheduled)?.failure]).toEqual([[[DAY_MS, DAY_MS]], "missed"]);
+    expect(await settled(scheduled, run(scheduled, 0, scheduled.dueAt + DAY_MS))).toMatchObject({
+      outcome: "succeeded",
+    });
+    expect([scheduled.dueTimes, status(scheduled)?.failure]).toEqual([[0, DAY_MS], undefined]);
+  });
+
+  it.each([1, 2, 3])("keeps a pause if all %i pods are lost as the command returns", async (size) => {
+    const scheduled = await Scheduled.start(size, { attempts: 3 });
+    await scheduled.world.run(5_000);
+    expect(await pause(scheduled, true, size - 1)).toEqual({ runningIn: null, isDurable: true });
+    await scheduled.loseAll({ attempts: 3 });
+    expect([scheduled.dueTimes, status(scheduled)?.state]).toEqual([[], "paused"]);
+  });
+
+  it("keeps a pause of two months if all pods are lost", async () => {
+    const scheduled = await afterFirstRun(1, { attempts: 2 });
+    await pause(scheduled, true);
+    scheduled.setClocks(scheduled.dueAt + 60 * DAY_MS);
+    await scheduled.world.run(MINUTE_MS);
+    await scheduled.loseAll({ attempts: 2 });
+    expect(status(scheduled)).toMatchObject({ state: "paused", failure: "paused" });
+  });
+
+  it("keeps a pause if a pod that has not heard of it recovers the group with its ticket", async () => {
+    const scheduled = await Scheduled.start(3, { attempts: 2 });
+    const { world, pods } = scheduled;
+    await world.run(5_000);
+    const [leader = 0, other = 0, survivor = 0] = pods.byRole;
+    world.isolate(survivor);
+    expect(await pause(scheduled, true, leader)).toMatchObject({ isDurable: true });
+    for (const pod of [leader, other]) await world.kill(pod, "lost");
+    await world.run(MINUTE_MS);
+
+    expect(world.events.findLast(({ event }) => event.kind === "founded")?.event).toMatchObject({
+      withTicket: true,
+    });
+    expect([scheduled.dueTimes, scheduled.jobs(survivor).list().statuses?.[0]?.state]).toEqual([[], "paused"]);
+  });
+
+  it("is told if the Lease does not have the pause", async () => {
+    const scheduled = await afterFirstRun(1);
+    await scheduled.world.run(MINUTE_MS);
+    scheduled.world.setApiTiming(0, UNREACHABLE);
+    expect(await pause(scheduled, true)).toEqual({ runningIn: null, isDurable: false });
+    scheduled.world.setApiTiming(0, IMMEDIATE);
+    expect(await pause(scheduled, true)).toEqual({ runningIn: null, isDurable: true });
+  });
+
+  it("keeps a run by hand out of a pause, and is told of the run in progress", async () => {
+    const scheduled = await afterFirstRun(2, { work: () => ({ workMs: 20_000, outcome: "succeeded" }) });
+    expect(await pause(scheduled, true)).toMatchObject({ runningIn: `app-${scheduled.starts[0]?.pod}` });
+    await scheduled.world.run(30_000);
+    expect(await scheduled.pods.run(1)).toBe("job_paused");
+    expect(await scheduled.pods.run(1, { dueAt: scheduled.dueAt - DAY_MS })).toBe("job_paused");
+  });
+
+  it("is told if a pause interrupts the attempts of a run", async () => {
+    const scheduled = await afterFirstRun(1, {
+      attempts: 2,
+      work: ({ dueAt }) => (dueAt % DAY_MS === 0 ? SUCCEEDS : FAILS),
+    });
+    const command = settled(scheduled, run(scheduled, 0, null));
+    scheduled.world.after(10_000, () => void scheduled.jobs(0).steering.setPaused("report", true));
+    expect([await command, scheduled.starts.length]).toEqual(["job_paused", 2]);
+  });
+
+  it("leaves tonight's attempts alone with a rerun of an earlier night", async () => {
+    const work: Options["work"] = ({ attemptsLeft, dueAt }) =>
+      attemptsLeft > 0 && dueAt > lastWeek ? FAILS : SUCCEEDS;
+    const scheduled = await Scheduled.start(2);
+    const lastWeek = scheduled.dueAt - 7 * DAY_MS;
+    for (const pod of [0, 1]) scheduled.follow(pod, { attempts: 3, work });
+    await scheduled.untilStarts(1);
+    await scheduled.world.run(D);
+    expect(await scheduled.pods.run(0, { dueAt: lastWeek })).toBe("already-ran");
+    expect(await settled(scheduled, run(scheduled, 1, lastWeek, true))).toMatchObject({ outcome: "succeeded" });
+    expect(scheduled.dueTimes).toEqual([0, 0, 0, -7 * DAY_MS]);
+  });
+
+  it("can rerun a failed night without force after the only pod has been replaced", async () => {
+    const scheduled = await afterFirstRun(1, { work: () => FAILS });
+    await scheduled.recreate(DAY_MS, {});
+    await scheduled.recreate(DAY_MS + HOUR_MS, {});
+    expect(
+      scheduled
+        .jobs(0)
+        .list("report")
+        .history?.map(({ outcome }) => outcome),
+    ).toEqual(["succeeded", "failed"]);
+    expect(await settled(scheduled, run(scheduled, 0, scheduled.dueAt))).toMatchObject({ outcome: "succeeded" });
+  });
+
+  it("needs force for a mailing that a lost group may have sent", async () => {
+    const scheduled = await afterFirstRun(1);
+    const dueAt = scheduled.dueAt + DAY_MS;
+    await scheduled.world.run(MINUTE_MS);
+    await scheduled.loseAll({}, DAY_MS + MINUTE_MS);
+    expect(status(scheduled)).toMatchObject({ state: "missed", mayHaveRun: true });
+    expect(await scheduled.pods.run(0, { dueAt })).toBe("job_unrecorded");
+    expect(await settled(scheduled, run(scheduled, 0, dueAt))).toBe("job_would_repeat");
+    expect(await settled(scheduled, run(scheduled, 0, dueAt, true))).toMatchObject({ outcome: "succeeded" });
+    expect([scheduled.dueTimes, status(scheduled)?.state]).toEqual([[0, DAY_MS], "succeeded"]);
+  });
+
+  it("finds each command in the log", async () => {
+    const scheduled = await afterFirstRun(1);
+    await pause(scheduled, true);
+    await pause(scheduled, false);
+    await settled(scheduled, run(scheduled, 0, scheduled.dueAt, true));
+    const commands = scheduled.world.events.map(({ event }) => event).filter(({ kind }) => kind === "jobCommanded");
+    expect(commands).toMatchObject([
+      { command: "pause", name: "report" },
+      { command: "resume" },
+      { command: "run", dueAt: scheduled.dueAt, force: true },
+    ]);
+  });
+
+  it("sees only the new schedule after a change, also in a pod that follows none", async () => {
+    const [before, after] = [calendarOf("0 2 * * *", "UTC"), calendarOf("0 4 * * *", "UTC")];
+    const scheduled = await Scheduled.start(2);
+    scheduled.follow(0, { calendar: before });
+    await scheduled.world.run(5_000);
+    scheduled.clients.get(0)?.crash();
+    scheduled.follow(0, { calendar: after });
+    await scheduled.world.run(5_000);
+    scheduled.setClocks(scheduled.dueAt + 3 * HOUR_MS);
+    await scheduled.world.run(5_000);
+
+    for (const pod of [0, 1]) {
+      const calendars = scheduled
+        .jobs(pod)
+        .described(null)
+        .map((record) => [record.name, present(recordedCalendar(record), "a calendar")] as const);
+      const { schedules, statuses } = scheduled.jobs(pod).list(null, new Map(calendars));
+      expect({ schedules, statuses }).toEqual({
+        schedules: [{ name: "report", cron: "0 4 * * *", timeZone: "UTC", nextAt: scheduled.dueAt + 4 * HOUR_MS }],
+        statuses: [{ name: "report", state: "new" }],
+      });
+    }
+    expect(scheduled.world.events.filter(({ event }) => event.kind === "jobNameShared")).toEqual([]);
+  });
+
+  it("is warned if one pod keeps following two schedules with one name", async () => {
+    const scheduled = await Scheduled.start(1, {});
+    scheduled.follow(0, { calendar: MINUTELY });
+    await scheduled.world.run(10_000);
+    expect(
+      scheduled
+        .jobs(0)
+        .list()
+        .schedules?.map(({ cron }) => cron),
+    ).toEqual([MINUTELY.cron, DAILY.cron]);
+    expect(scheduled.world.events.map(({ event }) => event.kind)).toContain("jobNameShared");
+  });
+
+  it("sees a run that hangs as stuck, and a schedule without pods as overdue", async () => {
+    const hung = await afterFirstRun(1, { calendar: MINUTELY, work: ENDLESS });
+    await hung.world.run(2 * MINUTE_MS);
+    expect(status(hung)?.state).toBe("stuck");
+
+    const removed = await afterFirstRun(1);
+    await removed.recreate(DAY_MS + MINUTE_MS);
+    expect(status(removed)).toMatchObject({ state: "overdue", owedAt: removed.dueAt + DAY_MS });
+  });
+});
