@@ -86,6 +86,16 @@ function expectMark(records: readonly JobRecord[]): void {
   expect(schedule).toEqual([calendarOf("* * * * *", "UTC").id, (dueAt ?? 0) + 60_000]);
 }
 
+function expectPause(records: readonly JobRecord[]): void {
+  expectMark(records);
+  const { dueAt } = present(records.at(-1), "there must be a record");
+  expect(records.at(-1)).toMatchObject({
+    terms: ["* * * * *", "UTC", 1],
+    pause: [expect.any(Number), true],
+    succeeded: [dueAt, expect.any(Number)],
+  });
+}
+
 it("the last release has its fixtures", () => {
   expect(fixturesWith(DATA)).toContain(`${RELEASED_VERSION}-disk`);
   expect(fixturesWith(LEASE_DIRECTORY)).toContain(`${RELEASED_VERSION}-released-file`);
@@ -130,6 +140,10 @@ describe("a data directory", () => {
     expectMark(recordsOf(await loadDisk("0.18.0-schedule-disk")));
   });
 
+  it("0.19.0-paused-disk has the pause", async () => {
+    expectPause(recordsOf(await loadDisk("0.19.0-paused-disk")));
+  });
+
   it("0.8.0-disk-verdicts has the verdict", async () => {
     const verdicts = await openVerdictFile(join(await copyOf("0.8.0-disk-verdicts"), DATA)).load();
     const { token } = observedIn("0.8.0-disk-verdicts");
@@ -144,7 +158,13 @@ describe.each(["file", "object"])("a group lease as %s", (form) => {
     const record = await readLease(fixture);
     expect(tokenBaseAfter([record], 0)).toBeGreaterThan(observedIn(fixture).token);
     expect(record.isReleased).toBe(/released|guarded/u.test(fixture));
-    expectObservedJobs(record.jobs ?? [], fixture);
+    if (!fixture.includes("marks")) expectObservedJobs(record.jobs ?? [], fixture);
+  });
+
+  it.each(fixtures.filter((name) => name.includes("marks")))("%s has only the paused schedule", async (fixture) => {
+    const { jobs = [], omitted } = (await readLease(fixture)).marks ?? {};
+    expect([listJobs(jobs), omitted]).toMatchObject([observedIn(fixture).jobs.slice(-1), 0]);
+    expectPause(jobs);
   });
 
   it("0.18.0-schedule-released has the mark of a schedule", async () => {

@@ -1,6 +1,6 @@
 /**
- * Writes the fixtures of a release: `record-formats.ts PROGRAM PREFIX` creates PREFIX-disk, PREFIX-released-file and
- * PREFIX-released-object. scripts/release/record.ts runs this program.
+ * Writes the fixtures of a release: `record-formats.ts PROGRAM PREFIX` creates PREFIX-disk, and PREFIX-released and
+ * PREFIX-marks in both forms. scripts/release/record.ts runs this program.
  */
 import { present } from "../../../src/base/assert.ts";
 import { DATA, LEASE_DIRECTORY, LEASE_OBJECT } from "./fixture.ts";
@@ -20,6 +20,7 @@ async function record(
     await recording.runJob("report", "succeeded");
     await recording.runJob("import", "failed", { attemptsLeft: 0 });
     await recording.runScheduledJob("cleanup");
+    await recording.pauseJob("cleanup");
     await finish(recording);
   } finally {
     await recording.stop();
@@ -48,5 +49,9 @@ for (const [lease, suffix] of [
     member.kill("SIGTERM");
     await member.exited;
     await recording.save(`${prefix}-released-${suffix}`, lease);
+  });
+  await record(lease, 1, async (recording) => {
+    await recording.observeToken();
+    await recording.save(`${prefix}-marks-${suffix}`, lease);
   });
 }

@@ -2,7 +2,7 @@
 import { cp, mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { assert } from "../../../src/base/assert.ts";
-import type { JobListResponse, JobRun } from "../../../src/features/jobs/api.ts";
+import type { JobListResponse, JobPauseResponse, JobRun } from "../../../src/features/jobs/api.ts";
 import { openJobSession } from "../../support/job-session.ts";
 import { type KubernetesServer, startKubernetesServer } from "../../support/kubernetes-server.ts";
 import { type GroupSettings, LocalGroup } from "../../support/local-group.ts";
@@ -69,6 +69,12 @@ export class Recording {
 
   async runScheduledJob(name: string): Promise<void> {
     await this.runJob(name, "succeeded", await planRun(await this.group.holder(), name));
+  }
+
+  async pauseJob(name: string): Promise<void> {
+    const holder = await this.group.holder();
+    const { text } = await holder.request("POST", "/jobs/pause", { body: { name, paused: true } });
+    assert((JSON.parse(text) as JobPauseResponse).isDurable, "the Lease must have the pause");
   }
 
   /** Kills the members, and copies their stores into `folder`. The data directory is that of app-0. */
