@@ -1,62 +1,22 @@
 /** Runs `tenure-run --schedule` as the only process of the application's container, through rollouts and a Recreate. */
 import { setTimeout as delay } from "node:timers/promises";
-import { describe, expect, it, type TestContext } from "vitest";
+import { describe, expect, it } from "vitest";
 import type { JobListResponse } from "../../src/features/jobs/api.ts";
 import { waitFor } from "../support/timeout.ts";
 import { assertSafety } from "../support/violation.ts";
-import { Group } from "./support/group.ts";
 import { CLUSTER_TIMEOUT_MS, faultSkipReason, TIMEOUT_FLAG } from "./support/kubernetes.ts";
+import {
+  allowFinish,
+  entriesOf,
+  type Entry,
+  MINUTE_MS,
+  nextMinute,
+  prepare,
+  untilEntries,
+  valuesFor,
+} from "./support/scheduled-job.ts";
 
 const reason = faultSkipReason();
-const MINUTE_MS = 60_000;
-
-/** A line of the job's program. The times are on the wall clock. */
-interface Entry {
-  readonly job: "began" | "working" | "finished";
-  readonly dueAt: number;
-  readonly attempt: number;
-  readonly atMs: number;
-}
-
-/** The program works until the journal has the line "finish", which the test writes. */
-const PROGRAM = `
-  const { JOURNAL, TENURE_DUE, TENURE_ATTEMPT } = process.env;
-  const note = (job) => fs.appendFileSync(JOURNAL,
-    JSON.stringify({ job, dueAt: TENURE_DUE * 1000, attempt: Number(TENURE_ATTEMPT), atMs: Date.now() }) + "\\n");
-  note("began");
-  const timer = setInterval(() => {
-    if (!fs.readFileSync(JOURNAL, "utf8").includes('"finish"')) return note("working");
-    note("finished");
-    clearInterval(timer);
-  }, 250);`;
-
-async function prepare(context: TestContext, name: string): Promise<Group> {
-  const group = await Group.prepare(`tenure-schedule-${name.toLowerCase()}`);
-  context.onTestFinished(() => group.namespace.remove());
-  return group;
-}
-
-function valuesFor(...options: readonly string[]): readonly string[] {
-  const command = ["tenure-run", "--lock=report", ...options, "--", "node", "-e", PROGRAM];
-  return [`--set-json=workload.command=${JSON.stringify(command)}`, "--wait", TIMEOUT_FLAG];
-}
-
-const nextMinute = (marginMs: number): number => Math.ceil((Date.now() + marginMs) / MINUTE_MS) * MINUTE_MS;
-
-const entriesOf = async (group: Group, job: Entry["job"]): Promise<readonly Entry[]> =>
-  (await group.records<Entry>("job")).filter((entry) => entry.job === job);
-
-const untilEntries = (group: Group, job: Entry["job"], count: number): Promise<void> =>
-  waitFor(
-    async () => expect((await entriesOf(group, job)).length).toBeGreaterThanOrEqual(count),
-    CLUSTER_TIMEOUT_MS,
-    1_000,
-  );
-
-async function allowFinish({ namespace }: Group, workload: string): Promise<void> {
-  const script = `fs.appendFileSync(process.env.JOURNAL, '{"finish":true}\\n')`;
-  await namespace.kubectl("exec", workload, "-c", "app", "--", "node", "-e", script);
-}
 
 describe.skipIf(reason !== null)(`a schedule${reason === null ? "" : ` (${reason})`}`, () => {
   it.concurrent.for(["Deployment", "StatefulSet"] as const)(

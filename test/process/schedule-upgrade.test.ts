@@ -1,7 +1,9 @@
-/** The mark of a schedule in a group with the last release, and after a rollback. */
+/** The record of a schedule in a group with the last release, and after a rollback. */
 import { expect, it } from "vitest";
+import { LEASE_OBJECT, LEASE_PATH } from "../compat/support/fixture.ts";
+import { Recording } from "../compat/support/recording.ts";
 import { openJobSession } from "../support/job-session.ts";
-import { unpackProgram } from "../support/last-release.ts";
+import { RELEASED_VERSION, unpackProgram } from "../support/last-release.ts";
 import { startGroup } from "../support/process-test.ts";
 import { planRun } from "../support/schedule-plan.ts";
 import { MAIN } from "../support/sidecar.ts";
@@ -48,4 +50,65 @@ it("a scheduled run is recorded under a leader of either version, and survives a
     assertSafety(() => expect(result).not.toBe("started"));
   }
   expect(group.crashes).toEqual([]);
+});
+
+it("the commands refuse beside a member of the last release, which can take over a disk with a pause", async (context) => {
+  const directory = await createTemporaryDirectory();
+  context.onTestFinished(directory.remove);
+  const released = await unpackProgram(directory.path);
+  const upgraded = new Set(["app-0", "app-1"]);
+  const group = await startGroup({ size: 3, main: (name) => (upgraded.has(name) ? MAIN : released) });
+  const replace = async (name: string): Promise<void> => {
+    if (!upgraded.delete(name)) upgraded.add(name);
+    await group.member(name).crash();
+    await group.startMember(name);
+    await group.untilFormed();
+  };
+  const pause = () => group.member("app-0").request("POST", "/jobs/pause", { body: { name: "report", paused: true } });
+
+  const run = await planRun(group.member("app-0"), "report");
+  expect(await (await openJobSession(group.member("app-0")))("report", run, "succeeded")).toBe("started");
+  await waitFor(async () => expect((await pause()).text).toContain(`app-2 runs tenure ${RELEASED_VERSION}`));
+
+  await replace("app-2");
+  await waitFor(async () => expect(JSON.parse((await pause()).text)).toMatchObject({ paused: true, isDurable: true }));
+
+  for (const name of group.names) await replace(name);
+  const runInReleased = await openJobSession(await group.holder());
+  const repeated = await runInReleased("report", { dueAt: run.dueAt });
+  assertSafety(() => expect(repeated).toBe("already-ran"));
+  await waitFor(async () => expect(await runInReleased("report", { dueAt: run.dueAt + 60_000 })).toBe("started"));
+  expect(group.crashes).toEqual([]);
+});
+
+it.for([
+  ["a release", "SIGTERM"],
+  ["the marks of a running group", "SIGKILL"],
+] as const)("the last release follows a Lease with %s", async ([, signal], context) => {
+  const directory = await createTemporaryDirectory();
+  context.onTestFinished(directory.remove);
+  const released = await unpackProgram(directory.path);
+  let main = MAIN;
+  const env = { TENURE_SIGTERM: "handover", TENURE_GROUP_LEASE_DURATION: "15s" };
+  const recording = await Recording.create(LEASE_OBJECT, { size: 1, main: () => main, env });
+  context.onTestFinished(() => recording.stop());
+  const { group, api } = recording;
+  const annotation = (): string => JSON.stringify(api.objects.get(LEASE_PATH)?.metadata);
+
+  const pod = await group.form();
+  const run = await planRun(pod, "report");
+  expect(await (await openJobSession(pod))("report", run, "succeeded")).toBe("started");
+  // The marks alone would fill the part of a release that the last release reads.
+  for (let nth = 0; nth < 500; nth += 1) await pod.request("GET", `/schedule?name=tenant-${nth}&cron=@yearly`);
+  await waitFor(() => expect(annotation()).toContain("writtenAt"));
+  pod.kill(signal);
+  await pod.exited;
+  expect(annotation()).toContain("packed");
+
+  main = released;
+  await group.emptyDirectory("app-0");
+  await group.startMember("app-0");
+  const runInReleased = await openJobSession(await group.holder());
+  if (signal === "SIGTERM") expect(await runInReleased("report", { dueAt: run.dueAt })).toBe("already-ran");
+  else expect(annotation()).not.toContain("tenure/jobs");
 });
