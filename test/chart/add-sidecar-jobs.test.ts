@@ -151,6 +151,10 @@ describe.each(["helm3", "helm"] as const)("under %s, tenure.addSidecar", (tool) 
     const line = refuse("uses the service account `default`", hook({ serviceAccountName: undefined }), HOOKS);
     const text = hook().replace("serviceAccountName: own", () => line);
     expect(earlyRolesOf(accept(text, HOOKS))).toEqual(["app-tenure-hook"]);
+
+    const chart = writeChart(directory, { "web.yaml": text });
+    const without = render({ tool, chart, values: { tenure: { enabled: false } } });
+    expect(podSpecOf(without.get("Job"))).toMatchObject({ serviceAccountName: "default" });
   });
 
   it.each([PRE_INSTALL, { "argocd.argoproj.io/hook": "PreSync" }])(
