@@ -100,6 +100,13 @@ export function checkProgram(
     report.found("pid-1", title, `${problem} Start the program itself instead, with --command.`);
   }
 
+  if (container.env?.some(({ name, value, valueFrom }) => name === "GODEBUG" && (value || valueFrom))) {
+    const problem =
+      "The container sets GODEBUG, and tenure-run cannot start if that has a setting which Go has removed.";
+    const remedy = "Rename the variable to TENURE_GODEBUG, which tenure-run passes to the program as GODEBUG.";
+    report.found("godebug", title, `${problem} ${remedy}`);
+  }
+
   const election = words.find((word) => OWN_ELECTION.test(word));
   if (election !== undefined && !words.some((word) => NO_ELECTION.test(word))) {
     const problem = `The program has its own leader election (${election}), which delays every failover.`;
