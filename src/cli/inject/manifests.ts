@@ -28,8 +28,13 @@ function manifestsIn(document: ManifestDocument, value: unknown): Manifest[] {
   if (value === null) return [];
   if (!isRecord(value)) throw document.invalid(value, [], "expected a Kubernetes object with apiVersion and kind");
 
+  // Every workload of a namespace reads its Services and policies, so each schema is checked only once.
+  const verdicts = new Map<v.GenericSchema, boolean>();
+  const matches = <Schema extends v.GenericSchema>(schema: Schema, object: unknown): object is v.InferInput<Schema> =>
+    verdicts.getOrInsertComputed(schema, () => v.is(schema, object));
+
   const as: Manifest["as"] = (schema) => {
-    if (v.is(schema, value)) return value;
+    if (matches(schema, value)) return value;
     const [issue] = v.safeParse(schema, value, { abortEarly: true }).issues ?? [];
     const path = issue?.path?.map(({ key }) => key) ?? [];
     const problem = issue?.input === undefined ? "is missing" : `is ${issue.received}: expected ${issue.expected}`;

@@ -25,14 +25,13 @@ function watchesNamespace(monitor: Manifest, { namespace }: Manifest): boolean {
 }
 
 /** The entries of a PodMonitor or a ServiceMonitor that apply to the workload's pods. */
-function endpointsOf(manifest: Manifest, workload: Workload): readonly unknown[] {
+function endpointsOf(manifest: Manifest, workload: Workload, services: readonly unknown[]): readonly unknown[] {
   if (manifest.group !== "monitoring.coreos.com" || !watchesNamespace(manifest, workload.manifest)) return [];
   const monitor = manifest.as(Anything);
   if (isSelected(monitor, labelsOf(workload)) && manifest.kind === "PodMonitor") {
     return itemsOf(monitor, "spec", "podMetricsEndpoints");
   }
-  const ports = servicesOf(workload)
-    .map((service) => service.as(Anything))
+  const ports = services
     .filter((service) => isSelected(monitor, fieldOf(service, "metadata", "labels")))
     .flatMap((service) => itemsOf(service, "spec", "ports"));
   return itemsOf(monitor, "spec", "endpoints").filter((endpoint) => {
@@ -62,10 +61,10 @@ export function checkMetrics(workload: Workload, group: Group, report: Report): 
     fieldOf(object, "metadata", "annotations", "prometheus.io/scrape") === "true" &&
     !isSidecar(fieldOf(object, "metadata", "annotations", "prometheus.io/port"));
 
-  const annotated = [pod, ...servicesOf(workload).map((service) => service.as(Anything))];
+  const services = servicesOf(workload).map((service) => service.as(Anything));
   const sources = [
-    ...input.filter((monitor) => endpointsOf(monitor, workload).some(isRepeated)).map(titleOf),
-    ...(annotated.some(isAnnotated) ? ["prometheus.io/scrape"] : []),
+    ...input.filter((monitor) => endpointsOf(monitor, workload, services).some(isRepeated)).map(titleOf),
+    ...([pod, ...services].some(isAnnotated) ? ["prometheus.io/scrape"] : []),
   ];
   if (sources.length === 0) return;
 

@@ -32,7 +32,7 @@ export interface Route {
 /** Also reports the traffic that no relay can forward. */
 export function findTargets(workload: Workload, program: Container, report: Report): Target[] {
   const containers = workloads.runningContainers(workload.pod);
-  const others = workloads.workloadsIn(workload.neighbors).filter(({ manifest }) => manifest.group === "apps");
+  const others = workloads.otherWorkloadsOf(workload).filter(({ manifest }) => manifest.group === "apps");
 
   const targets: Target[] = [];
   for (const manifest of workloads.servicesOf(workload)) {

@@ -14,14 +14,20 @@ import {
 
 export type Labels = Readonly<Record<string, unknown>>;
 
+/** The contents of a namespace, which its workloads share. An object without a namespace may be in any. */
+interface Neighborhood {
+  /** The keys are as for `neighborsOfKind`. */
+  readonly byKind: ReadonlyMap<string, readonly Manifest[]>;
+  readonly workloads: readonly Workload[];
+}
+
 export interface Workload {
   readonly manifest: Manifest;
   /** As in `Deployment/wiki`. */
   readonly title: string;
   readonly spec: ControllerSpec;
   readonly pod: Pod;
-  /** The other objects in the workload's namespace. An object without a namespace may be in any. */
-  readonly neighbors: readonly Manifest[];
+  readonly neighborhood: Neighborhood;
   /** The objects of all namespaces. */
   readonly input: readonly Manifest[];
 }
@@ -33,17 +39,35 @@ export function titleOf({ kind, name }: Manifest): string {
   return `${kind}/${name}`;
 }
 
+const kindOf = ({ group, kind }: Manifest): string => `${group}/${kind}`;
+
 export function workloadsIn(objects: readonly Manifest[]): Workload[] {
-  return objects
-    .filter(({ group, kind }) => WORKLOAD_KINDS.has(`${group}/${kind}`))
+  const neighborhoods = new Map<string | undefined, Neighborhood>();
+  const neighborhoodOf = (namespace: string | undefined): Neighborhood => {
+    const isInside = (other: Manifest): boolean =>
+      namespace === undefined || (other.namespace ?? namespace) === namespace;
+    return {
+      byKind: Map.groupBy(objects.filter(isInside), kindOf),
+      workloads: workloads.filter(({ manifest }) => isInside(manifest)),
+    };
+  };
+
+  const workloads: Workload[] = objects
+    .filter((manifest) => WORKLOAD_KINDS.has(kindOf(manifest)))
     .map((manifest) => {
       const { spec } = manifest.kind === "CronJob" ? manifest.as(CronJob).spec.jobTemplate : manifest.as(Controller);
-      const namespace = manifest.namespace;
-      const isNeighbor = (other: Manifest): boolean =>
-        other !== manifest && (namespace === undefined || (other.namespace ?? namespace) === namespace);
-      const neighbors = objects.filter(isNeighbor);
-      return { manifest, title: titleOf(manifest), spec, pod: spec.template, neighbors, input: objects };
+      return {
+        manifest,
+        title: titleOf(manifest),
+        spec,
+        pod: spec.template,
+        get neighborhood(): Neighborhood {
+          return neighborhoods.getOrInsertComputed(manifest.namespace, neighborhoodOf);
+        },
+        input: objects,
+      };
     });
+  return workloads;
 }
 
 /** Whether the workload has a number of replicas. */
@@ -61,8 +85,13 @@ export function isWitness(workload: Workload): boolean {
 }
 
 /** @param kind the API group and the kind, as in `policy/PodDisruptionBudget` or `/Service` */
-export function neighborsOfKind({ neighbors }: Workload, kind: string): Manifest[] {
-  return neighbors.filter((other) => `${other.group}/${other.kind}` === kind);
+export function neighborsOfKind({ neighborhood }: Workload, kind: string): readonly Manifest[] {
+  return neighborhood.byKind.get(kind) ?? [];
+}
+
+/** The other workloads in the namespace. */
+export function otherWorkloadsOf({ neighborhood, manifest }: Workload): Workload[] {
+  return neighborhood.workloads.filter((other) => other.manifest !== manifest);
 }
 
 /** @param kind as for `neighborsOfKind` */
