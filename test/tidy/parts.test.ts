@@ -44,6 +44,8 @@ describe("the run for a change", () => {
     ["src/features/rollouts/trials.ts", "test/simulation/rollouts/random.test.ts"],
     ["src/main.ts", "test/process/configuration.test.ts"],
     ["charts/tenure/values.yaml", "test/chart/api-server-singleton.test.ts"],
+    ["charts/tenure/templates/pod/_placement.tpl", "test/chart/api-server-placement.test.ts"],
+    ["src/cli/inject/placement.ts", "test/chart/api-server-placement.test.ts"],
     ["Dockerfile", "test/cluster/reboot.test.ts"],
     ["clients/go/cmd/tenure-run/main.go", "test/process/tenure-run-stopping.test.ts"],
     ["clients/java/client/src/main/java/tenure/Fence.java", "test/bank/bank.test.ts"],

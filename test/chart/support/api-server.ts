@@ -1,6 +1,6 @@
 /**
- * A real kube-apiserver and etcd on loopback, for one test file. There are no controllers or nodes, so objects are
- * validated and stored but no pod starts. `stop` removes all state.
+ * A real kube-apiserver and etcd on loopback, for one test file. By default there are no controllers or nodes, so
+ * objects are validated and stored but no pod starts. `stop` removes all state.
  */
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
 import { generateKeyPairSync } from "node:crypto";
@@ -38,15 +38,17 @@ export class ApiServer {
   readonly directory: string;
   readonly kubeconfig: string;
   readonly port: number;
-  readonly #children: readonly ChildProcess[];
+  readonly #children: ChildProcess[];
+  readonly #api: ChildProcess;
   #stderr = "";
 
-  private constructor(directory: string, port: number, children: readonly ChildProcess[]) {
+  private constructor(directory: string, port: number, api: ChildProcess, etcd: ChildProcess) {
     this.directory = directory;
     this.kubeconfig = join(directory, "kubeconfig");
     this.port = port;
-    this.#children = children;
-    for (const child of children)
+    this.#api = api;
+    this.#children = [api, etcd];
+    for (const child of this.#children)
       child.stderr?.setEncoding("utf8").on("data", (part: string) => (this.#stderr += part));
   }
 
@@ -86,7 +88,7 @@ export class ApiServer {
       "--enable-priority-and-fairness=false",
       ...extraFlags,
     ]);
-    const server = new ApiServer(directory, port, [api, etcd]);
+    const server = new ApiServer(directory, port, api, etcd);
     try {
       await server.#ready();
     } catch (error) {
@@ -158,13 +160,20 @@ export class ApiServer {
     return stdout;
   }
 
+  /** Starts another program of the control plane, which opens no port and ends with this server. */
+  startComponent(program: "kube-scheduler" | "kube-controller-manager", ...flags: readonly string[]): void {
+    const common = [`--kubeconfig=${this.kubeconfig}`, "--leader-elect=false", "--secure-port=0"];
+    const rate = ["--kube-api-qps=500", "--kube-api-burst=500"];
+    this.#children.unshift(spawn(pathOf(program), [...common, ...rate, ...flags], { stdio: "ignore" }));
+  }
+
   /** Sends a signal to kube-apiserver, for example to simulate an outage with SIGSTOP. */
   kill(signal: NodeJS.Signals): void {
-    this.#children[0]?.kill(signal);
+    this.#api.kill(signal);
   }
 
   async stop(): Promise<void> {
-    // Stop the API server first, because it logs errors once etcd is gone.
+    // Stop each program before the one that it depends on, because it would log errors.
     for (const child of this.#children) {
       const ended = new Promise((resolve) => child.once("close", resolve));
       if (child.exitCode === null && child.signalCode === null) {
