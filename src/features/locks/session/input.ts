@@ -16,6 +16,8 @@ const LINE_OVERHEAD_BYTES = 64;
 const RENEW = /"op"\s*:\s*"renew"/u;
 const RELEASE = /"op"\s*:\s*"release"/u;
 
+/** A line without these bytes reads the same in UTF-8, which saves a buffer and a copy for each message. */
+const NON_ASCII = /[\u0080-\u00FF]/u;
 const UTF8 = new TextDecoder("utf-8", { fatal: true });
 
 export interface InputBatch {
@@ -110,7 +112,7 @@ function parse(line: string): ClientMessage | TenureError | null {
 
   let text: string;
   try {
-    text = UTF8.decode(Buffer.from(line, "latin1"));
+    text = NON_ASCII.test(line) ? UTF8.decode(Buffer.from(line, "latin1")) : line;
   } catch (cause) {
     return new TenureError("message_invalid", "the message is not valid UTF-8", { cause });
   }
