@@ -4,6 +4,8 @@
  */
 import { parseArgs } from "node:util";
 import { MAX_LOCKS } from "../src/base/limits.ts";
+import type { LocalGroup } from "../test/support/local-group.ts";
+import { MAIN } from "../test/support/sidecar.ts";
 import { measureClients } from "./clients.ts";
 import { hasEtcd, measureEtcdHandovers, withEtcd } from "./etcd.ts";
 import { type Footprint, measureFootprint, measureStarts } from "./footprint.ts";
@@ -61,7 +63,7 @@ installed.
   --runs N      the number of runs for each cell of "quota"
   --baseline FILE
                 the dist/main.js of another version, which is then also measured in "leader", "idle", "locks",
-                "quota" and the handovers of "successor".
+                "quota" and "successor".
                 It runs with the flags of its own Dockerfile, and in "idle" with its own Go client
   --help        print this help
 `;
@@ -86,31 +88,23 @@ function log(text: string): void {
   console.log(`[${(performance.now() / 1_000).toFixed(0).padStart(4)} s] ${text}`);
 }
 
-async function leaderChanges(): Promise<readonly Row[]> {
-  return withGroup(async (group) => {
-    log("handovers …");
+/** @param baseline the bundle to measure instead of this version */
+async function leaderChanges(baseline?: string): Promise<readonly Row[]> {
+  const suffix = baseline === undefined ? "" : ", baseline";
+  const measure = async (group: LocalGroup): Promise<readonly Row[]> => {
+    log(`handovers${suffix} …`);
     const handovers = await measureHandovers(group, quick ? 20 : 200);
-    log("failovers: killing the leader, about 3 s each …");
+    log(`failovers${suffix}: killing the leader, about 3 s each …`);
     const failovers = await measureFailovers(group, quick ? 8 : 60);
-    const over = failovers.map((failover) => failover.overLeaseMs);
+    const over = failovers.map(({ overLeaseMs }) => overLeaseMs);
+    const total = failovers.map(({ totalMs }) => totalMs);
     return [
-      rowOf("handover", handovers, "ms", "0.6 x etcd"),
-      rowOf("failover minus remaining lease", over, "ms", "p50 3, p99 15 ms"),
-      rowOf(
-        "failover, kill to first 200",
-        failovers.map((failover) => failover.totalMs),
-        "ms",
-        "lease duration",
-      ),
+      rowOf(`handover${suffix}`, handovers, "ms", "0.6 x etcd"),
+      rowOf(`failover minus remaining lease${suffix}`, over, "ms", "p50 3, p99 15 ms"),
+      rowOf(`failover, kill to first 200${suffix}`, total, "ms", "lease duration"),
     ];
-  });
-}
-
-async function baselineHandovers(): Promise<readonly Row[]> {
-  if (values.baseline === undefined) return [];
-  log("handovers, baseline …");
-  const handovers = await withGroup((group) => measureHandovers(group, quick ? 20 : 200), { main: values.baseline });
-  return [rowOf("handover, baseline", handovers, "ms", "")];
+  };
+  return withGroup(measure, { main: baseline ?? MAIN });
 }
 
 async function twoPodFailovers(): Promise<readonly Row[]> {
@@ -216,7 +210,8 @@ async function main(): Promise<void> {
   log(`append and fdatasync: p50 ${median(syncs).toFixed(2)} ms, p99 ${percentile(syncs, 0.99).toFixed(2)} ms`);
   const rows: Row[] = [rowOf("append and fdatasync of 200 bytes", syncs, "ms", "")];
   if (wants("successor")) {
-    rows.push(...(await leaderChanges()), ...(await baselineHandovers()));
+    rows.push(...(await leaderChanges()));
+    if (values.baseline !== undefined) rows.push(...(await leaderChanges(values.baseline)));
     rows.push(...(await etcd()), ...(await twoPodFailovers()));
   }
   if (wants("leader")) rows.push(...(await leader()));

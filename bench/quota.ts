@@ -9,6 +9,7 @@ import { Throttle, throttleRoot } from "../test/chaos/throttle.ts";
 import { LockHolder } from "../test/process/support/lock-holder.ts";
 import type { LocalGroup } from "../test/support/local-group.ts";
 import { MAIN, type Sidecar } from "../test/support/sidecar.ts";
+import { peakResidentMiB, pidOf } from "./footprint.ts";
 import { withGroup } from "./group.ts";
 import { type Row, scalarRow } from "./statistics.ts";
 
@@ -51,6 +52,8 @@ interface Outcome {
   readonly freeLockMs: number | null;
   /** A stretch before the event gives the holder more time than it usually has, and a later one delays free locks. */
   readonly stretch: "none" | "before" | "after";
+  /** The peak resident memory of the largest sidecar that still runs. */
+  readonly peakMib: number;
 }
 
 /** Each setting that is given selects part of the cells. */
@@ -151,7 +154,9 @@ async function runUnderQuota({ locks, pods, event, millicores }: Cell, main: str
 
       const held = [...application.tokens.keys()].filter((name) => name !== FREE_LOCK).length;
       const stretch = wasStretched ? "before" : members.some(hasStretched) ? "after" : "none";
-      return { lost: locks - 1 - held, freeLockMs: acquiredMs === null ? null : acquiredMs - startMs, stretch };
+      const peaks = members.filter(({ running }) => running).map(({ child }) => peakResidentMiB(pidOf(child)));
+      const freeLockMs = acquiredMs === null ? null : acquiredMs - startMs;
+      return { lost: locks - 1 - held, freeLockMs, stretch, peakMib: Math.max(...peaks) };
     } finally {
       await application.crash();
     }
@@ -176,6 +181,7 @@ async function measureCell(title: string, cell: Cell, runs: number, baseline: st
       scalarRow(`${label}: lost`, outcomes.map(({ lost }) => lost).join(", "), "0", runs),
       scalarRow(`${label}: ms until a free lock`, waits.join(", "), "", runs),
       scalarRow(`${label}: stretch of the lease`, outcomes.map(({ stretch }) => stretch).join(", "), "", runs),
+      scalarRow(`${label}: peak MiB`, outcomes.map(({ peakMib }) => peakMib.toFixed(0)).join(", "), "256", runs),
     ];
   });
 }

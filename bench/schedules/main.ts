@@ -10,7 +10,7 @@ import { parseArgs } from "node:util";
 import { present } from "../../src/base/assert.ts";
 import { Postgres } from "../../test/process/support/postgres.ts";
 import type { LocalGroup } from "../../test/support/local-group.ts";
-import type { Sidecar } from "../../test/support/sidecar.ts";
+import { MAIN, type Sidecar } from "../../test/support/sidecar.ts";
 import { Singleton } from "../../test/support/singletons.ts";
 import { createTemporaryDirectory } from "../../test/support/temporary-directory.ts";
 import { cpuMs } from "../footprint.ts";
@@ -21,13 +21,18 @@ import type { Start, Workload } from "./worker.ts";
 const MINUTE_MS = 60_000;
 const MINUTELY = "* * * * *";
 const TIMED_JOBS = 10;
-const SINGLE_RUNS = 100;
 const KILLS = 6;
 /** The waits of a new schedule grow to their full length within this time. */
 const WARM_UP_MS = 2 * MINUTE_MS;
 
 const { values: flags } = parseArgs({
-  options: { minutes: { type: "string", default: "5" }, "single-job": { type: "boolean", default: false } },
+  options: {
+    minutes: { type: "string", default: "5" },
+    "single-job": { type: "boolean", default: false },
+    // These two apply to the single job. The baseline is the dist/main.js of another version.
+    runs: { type: "string", default: "100" },
+    baseline: { type: "string" },
+  },
 });
 const minutes = Number(flags.minutes);
 
@@ -86,7 +91,7 @@ async function measureDelays(label: string, workload: Workload, group: LocalGrou
 }
 
 /** The callers ask again a second after each run. By then, the wall clocks are just before the next minute. */
-async function measureSingleJob(file: string): Promise<Row> {
+async function measureSingleJob(label: string, main: string, file: string): Promise<Row> {
   const env = { NODE_OPTIONS: `--import=${import.meta.resolve("./advanced-clock.ts")}`, CLOCK_OFFSET_FILE: file };
   let offsetMs = 0;
   const advance = (leftMs: number): void => {
@@ -100,16 +105,16 @@ async function measureSingleJob(file: string): Promise<Row> {
       (sidecar) => new Replica({ name: "single", jobs: 1, cron: MINUTELY }, sidecar, env),
     );
     const starts = (): readonly Start[] => replicas.flatMap((replica) => replica.starts);
-    for (let run = 1; run <= SINGLE_RUNS; run += 1) {
+    for (let run = 1; run <= Number(flags.runs); run += 1) {
       await until("a run", () => starts().length >= run || undefined);
       await delay(200);
       advance(1_500);
     }
     stop(replicas);
     const delays = starts().map(({ atMs }) => atMs % MINUTE_MS);
-    return rowOf("tenure: due time to start, one job", delays, "ms", "p99 100 ms");
+    return rowOf(`${label}: due time to start, one job`, delays, "ms", "p99 100 ms");
   };
-  return withGroup(measure, { env });
+  return withGroup(measure, { env, main });
 }
 
 /** On tenure, every second kill also takes the sidecar. pg-boss has no sidecar, so both cases are the same. */
@@ -208,9 +213,15 @@ async function compare(directory: string): Promise<void> {
   console.log(renderTable(await withGroup(measureBurst)));
 }
 
+async function compareSingleJob(file: string): Promise<void> {
+  const rows = [await measureSingleJob("tenure", MAIN, file)];
+  if (flags.baseline !== undefined) rows.push(await measureSingleJob("baseline", flags.baseline, file));
+  console.log(renderTable(rows));
+}
+
 const directory = await createTemporaryDirectory();
 try {
-  if (flags["single-job"]) console.log(renderTable([await measureSingleJob(join(directory.path, "offset"))]));
+  if (flags["single-job"]) await compareSingleJob(join(directory.path, "offset"));
   else await compare(directory.path);
 } finally {
   await directory.remove();
