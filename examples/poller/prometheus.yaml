@@ -20,7 +20,7 @@ spec:
   automountServiceAccountToken: false
   containers:
     - name: prometheus
-      image: prom/prometheus:v3.5.0
+      image: prom/prometheus:v3.17.0
       readinessProbe: { httpGet: { path: /-/ready, port: 9090 }, periodSeconds: 2 }
       volumeMounts:
         - { name: config, mountPath: /etc/prometheus, readOnly: true }

@@ -17,6 +17,7 @@ import { LocalGroup } from "../support/local-group.ts";
 import { createTemporaryDirectory, type TemporaryDirectory } from "../support/temporary-directory.ts";
 
 const ROOT = join(import.meta.dirname, "..", "..");
+/** Maven cannot resolve 7.29. */
 const GENERATOR_VERSION = "7.27.0";
 const PYTHON_PACKAGES = ["pydantic==2.14.4", "python-dateutil==4.0.0", "urllib3==2.8.1"];
 

@@ -9,7 +9,7 @@ import { createTemporaryDirectory, type TemporaryDirectory } from "../support/te
 import { HANG_TIMEOUT_MS } from "../support/timeout.ts";
 
 const ROOT = join(import.meta.dirname, "..", "..");
-const PACKAGE_MANAGERS = "pnpm@12.30.1 @yarnpkg/cli-dist@4.19.0";
+const PACKAGE_MANAGERS = "pnpm@12.31.0 @yarnpkg/cli-dist@4.19.0";
 /** Yarn does not accept file URLs, so Git redirects this placeholder to the local repository. */
 const PLACEHOLDER_URL = "https://git.example.com/team/tenure.git";
 const PROGRAM = `require("tenure-client/testing").FakeSidecar.install();

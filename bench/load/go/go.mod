@@ -4,7 +4,7 @@ go 1.27
 
 require (
 	example.com/tenure/clients/go v0.0.0
-	github.com/go-redsync/redsync/v4 v4.18.1
+	github.com/go-redsync/redsync/v4 v4.18.1 // The module proxy lacks a requirement of v4.18.2.
 	github.com/redis/go-redis/v9 v9.24.1
 	go.etcd.io/etcd/client/v3 v3.7.5
 )
