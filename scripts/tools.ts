@@ -13,6 +13,9 @@
  * in minutes. The schemas of Kubernetes and third-party resources are extracted from Go modules. Node-RED, which a
  * cluster test runs, comes from npm. The databases and Prometheus are available only from conda-forge.
  *
+ * conda-forge lags behind for Helm 4, etcd and Kubernetes. With `TEST_LATEST=true`, which the full run sets, their
+ * latest releases are built and used instead, and `--all` also builds the promtool of Prometheus 3.
+ *
  * Nothing outside .cache is modified, and tools that are already present are not reinstalled.
  */
 import { spawnSync } from "node:child_process";
@@ -23,6 +26,8 @@ import { folderOf, KUBERNETES_VERSIONS, prepareSchemas, SCHEMAS } from "./schema
 
 const ROOT = join(import.meta.dirname, "..");
 export const TOOLS = join(ROOT, ".cache", "tools");
+/** Whether the tests use the latest releases, which have to be compiled, instead of those that can be downloaded. */
+export const IS_LATEST = process.env["TEST_LATEST"] === "true";
 const NODE_RED_PACKAGE = join(ROOT, "test", "cluster", "support", "node-red");
 const NODE_RED_LOCK = readFileSync(join(NODE_RED_PACKAGE, "package-lock.json"));
 /** The directory that contains the node_modules of Node-RED. */
@@ -30,6 +35,7 @@ export const NODE_RED = join(
   TOOLS,
   `node-red-${createHash("sha256").update(NODE_RED_LOCK).digest("hex").slice(0, 12)}`,
 );
+/** MySQL 8.4 is the newest long-term release on conda-forge, which has no newer PostgreSQL or Prometheus. */
 const SERVER_PACKAGES = { postgresql: "postgresql=18.6", mysql: "mysql-server=8.4.2", prometheus: "prometheus=2.34.0" };
 const environmentOf = (conda: string): string => join(TOOLS, conda.replace("=", "-"));
 /** The conda environment of each server. */
@@ -49,43 +55,41 @@ interface Tool {
    */
   readonly module?: string;
   readonly ldflags?: string;
+  readonly tags?: string;
   /** The conda-forge package, followed by `=VERSION` if conda-forge spells the version differently. */
   readonly conda?: string;
-  /** The version on conda-forge, if it is another one. That version is too old to build from source. */
+  /** The newest version on conda-forge, if it is older. It is used unless `TEST_LATEST` is set. */
   readonly condaVersion?: string;
   /** Installed only if it is requested by name or with `--all`. */
   readonly slow?: true;
 }
 
-export const API_SERVER_VERSION = "1.34.3";
+const KUBERNETES_VERSION = "v1.37.4";
 const VERSION_PACKAGE = "k8s.io/component-base/version";
+const KUBERNETES = {
+  version: KUBERNETES_VERSION,
+  module: "k8s.io/kubernetes",
+  conda: "kubernetes-server",
+  condaVersion: "v1.34.3",
+  // Without this flag, the API server reports version 0.0.0, which Helm rejects.
+  ldflags: `-X ${VERSION_PACKAGE}.gitVersion=${KUBERNETES_VERSION}`,
+  slow: true,
+} as const;
+const ETCD = { path: "go.etcd.io/etcd/server/v3", version: "v3.7.5", module: "go.etcd.io/etcd/server/v3" };
 
-/** Each version is the newest that conda-forge provides or that the current Go toolchain can build. */
 const TABLE = {
-  helm: { path: "helm.sh/helm/v4/cmd/helm", version: "v4.2.0", conda: "kubernetes-helm" },
+  helm: { path: "helm.sh/helm/v4/cmd/helm", version: "v4.3.3", conda: "kubernetes-helm", condaVersion: "v4.2.0" },
+  // The newest Helm 3 on conda-forge. It stands for the users who have not upgraded, so a later one would prove less.
   helm3: { path: "helm.sh/helm/v3/cmd/helm", version: "v3.19.0", conda: "kubernetes-helm", slow: true },
   actionlint: { path: "github.com/rhysd/actionlint/cmd/actionlint", version: "v1.7.12", conda: "actionlint" },
-  crane: { path: "github.com/google/go-containerregistry/cmd/crane", version: "v0.21.6", conda: "crane", slow: true },
   kubeconform: { path: "github.com/yannh/kubeconform/cmd/kubeconform", version: "v0.8.0" },
+  // These four are the newest on conda-forge. No part of tenure runs inside them, so they are not worth compiling.
+  crane: { path: "github.com/google/go-containerregistry/cmd/crane", version: "v0.21.6", conda: "crane", slow: true },
   kustomize: { path: "sigs.k8s.io/kustomize/kustomize/v5", version: "v5.8.1", conda: "kustomize" },
   "docker-compose": {
     path: "github.com/docker/compose/v5/cmd",
     version: "v5.5.1",
     conda: "docker-compose",
-    slow: true,
-  },
-  etcd: {
-    path: "go.etcd.io/etcd/server/v3",
-    version: "v3.6.11",
-    module: "go.etcd.io/etcd/server/v3",
-    conda: "etcd",
-    condaVersion: "v3.4.16",
-    slow: true,
-  },
-  "bench-etcd": {
-    path: "go.etcd.io/etcd/server/v3",
-    version: "v3.7.5",
-    module: "go.etcd.io/etcd/server/v3",
     slow: true,
   },
   minio: {
@@ -95,27 +99,17 @@ const TABLE = {
     slow: true,
   },
   supercronic: { path: "github.com/aptible/supercronic", version: "v0.2.49", slow: true },
-  "kube-apiserver": {
-    path: "k8s.io/kubernetes/cmd/kube-apiserver",
-    version: `v${API_SERVER_VERSION}`,
-    module: "k8s.io/kubernetes",
-    conda: "kubernetes-server",
-    // Without this flag, the server reports version 0.0.0, which Helm rejects.
-    ldflags: `-X ${VERSION_PACKAGE}.gitVersion=v${API_SERVER_VERSION}`,
-    slow: true,
-  },
-  "kube-scheduler": {
-    path: "k8s.io/kubernetes/cmd/kube-scheduler",
-    version: `v${API_SERVER_VERSION}`,
-    module: "k8s.io/kubernetes",
-    conda: "kubernetes-server",
-    slow: true,
-  },
-  "kube-controller-manager": {
-    path: "k8s.io/kubernetes/cmd/kube-controller-manager",
-    version: `v${API_SERVER_VERSION}`,
-    module: "k8s.io/kubernetes",
-    conda: "kubernetes-server",
+  etcd: { ...ETCD, conda: "etcd", condaVersion: "v3.4.16", slow: true },
+  "bench-etcd": { ...ETCD, slow: true },
+  "kube-apiserver": { ...KUBERNETES, path: "k8s.io/kubernetes/cmd/kube-apiserver" },
+  "kube-scheduler": { ...KUBERNETES, path: "k8s.io/kubernetes/cmd/kube-scheduler" },
+  "kube-controller-manager": { ...KUBERNETES, path: "k8s.io/kubernetes/cmd/kube-controller-manager" },
+  // The module's version for Prometheus 3.17.0. The tag omits the service discoveries, and with them the clouds' SDKs.
+  promtool: {
+    path: "github.com/prometheus/prometheus/cmd/promtool",
+    version: "v0.317.0",
+    module: "github.com/prometheus/prometheus",
+    tags: "remove_all_sd,enable_kubernetes_sd",
     slow: true,
   },
 } as const satisfies Readonly<Record<string, Tool>>;
@@ -128,16 +122,21 @@ export type Requirement = ToolName | keyof typeof DIRECTORIES;
 const isTool = (name: string): name is ToolName => name in TABLE;
 const NAMES = Object.keys(TABLE).filter(isTool);
 const ALL = [...NAMES, ...Object.keys(DIRECTORIES)];
-const FOR_TESTS = ALL.filter((name) => name !== "bench-etcd");
+const FOR_TESTS = ALL.filter((name) => name !== "bench-etcd" && (name !== "promtool" || IS_LATEST));
 const INSTALL_TIMEOUT_MS = 1_800_000;
 const FETCH_TIMEOUT_MS = 300_000;
 
 const pathOfVersion = (name: ToolName, version: string): string => join(TOOLS, `${name}-${version}`, name);
 
-/** The path of a tool, whether or not it is installed. The version from conda-forge takes precedence. */
-export function pathOf(name: ToolName): string {
+/** The version that the tests use. An older one from conda-forge takes precedence, unless `TEST_LATEST` is set. */
+export function versionOf(name: ToolName, isLatest = IS_LATEST): string {
   const { version, condaVersion = version }: Tool = TABLE[name];
-  return pathOfVersion(name, existsSync(pathOfVersion(name, condaVersion)) ? condaVersion : version);
+  return !isLatest && existsSync(pathOfVersion(name, condaVersion)) ? condaVersion : version;
+}
+
+/** The path of a tool, whether or not it is installed. */
+export function pathOf(name: ToolName): string {
+  return pathOfVersion(name, versionOf(name));
 }
 
 /** Returns the skip reason for a test that needs these tools, or null if all of them are installed. */
@@ -181,14 +180,11 @@ function wrapperModule(module: string, version: string, cwd: string): string {
   ].join("\n");
 }
 
-function build({ path, version, module, ldflags = "" }: Tool, directory: string, out: string): GoResult {
-  const flags = ["-trimpath", `-ldflags=-s -w ${ldflags}`];
+function build({ path, version, module, ldflags = "", tags = "" }: Tool, directory: string, out: string): GoResult {
+  const flags = ["-trimpath", `-tags=${tags}`, `-ldflags=-s -w ${ldflags}`];
   if (module === undefined) return go(["install", ...flags, `${path}@${version}`], directory, { GOBIN: directory });
   writeFileSync(join(directory, "go.mod"), wrapperModule(module, version, directory));
-  // `go mod tidy` drops unused requirements, and a main package can be imported only by a file that is never built.
-  writeFileSync(join(directory, "tools.go"), `//go:build tools\n\npackage tools\n\nimport _ "${path}"\n`);
-  const tidy = go(["mod", "tidy", "-e"], directory);
-  return tidy.status === 0 ? go(["build", ...flags, "-o", out, path], directory) : tidy;
+  return go(["build", "-mod=mod", ...flags, "-o", out, path], directory);
 }
 
 function createEnvironment(prefix: string, conda: string, downloads: string): boolean {
@@ -204,7 +200,7 @@ function installFromConda(names: readonly ToolName[]): void {
   for (const name of names) {
     const { conda, version, condaVersion = version }: Tool = TABLE[name];
     const path = pathOfVersion(name, condaVersion);
-    if (conda === undefined || existsSync(path)) continue;
+    if (conda === undefined || existsSync(path) || (IS_LATEST && condaVersion !== version)) continue;
 
     const startedMs = performance.now();
     const prefix = join(directory, name);

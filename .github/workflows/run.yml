@@ -12,18 +12,18 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: ${{ inputs.arguments == '' && 90 || 360 }}
     steps:
-      - uses: actions/checkout@fbc6f3992d24b796d5a048ff273f7fcc4a7b6c09 # v5.1.0
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         # A pull request is compared with the first parent of its merge commit.
         with: { persist-credentials: false, fetch-depth: 2 }
-      - uses: actions/setup-node@a0853c24544627f65ddf259abe73b1d18a591444 # v5.0.0
+      - uses: actions/setup-node@8fccf151e3ba8038c300f83b40c8fd1e94f9c5ce # v7.2.0
         with: { node-version: 26, cache: npm }
-      - uses: actions/setup-go@924ae3a1cded613372ab5595356fb5720e22ba16 # v6.5.0
+      - uses: actions/setup-go@d8cbb8045d7f43706b9177cceb36c1f91a6644d5 # v7.1.0
         id: go
         with: { go-version: "1.27", cache: false }
-      # For kube-apiserver, etcd, Helm, MinIO and the missing toolchains from conda-forge.
-      - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
+      # For the missing toolchains, and for the tools that conda-forge has.
+      - uses: mamba-org/setup-micromamba@f457c30a868e4760d3a6fcea5f25dc655b8edf39 # v3.2.1
         with: { init-shell: none }
-      - uses: actions/cache@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
+      - uses: actions/cache@55cc8345863c7cc4c66a329aec7e433d2d1c52a9 # v6.1.0
         with:
           path: |
             .cache/tools
@@ -32,7 +32,7 @@ jobs:
           key: >-
             ${{ inputs.arguments || 'gate' }}-${{ steps.go.outputs.go-version }}-${{
             hashFiles('.ci/run', 'scripts/tools.ts', 'scripts/schemas.ts', 'clients/go/controller/go.sum',
-            'test/cluster/support/node-red/package-lock.json') }}
+            'test/cluster/machine/programs/go.mod', 'test/cluster/support/node-red/package-lock.json') }}
       # Tests that partition networks and break disks need root. The caches stay in the runner's home directory.
       - shell: bash
         run: |

@@ -10,7 +10,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { parseAllDocuments } from "yaml";
 import { CRD_MODULES, folderOf } from "../../scripts/schemas.ts";
-import { API_SERVER_VERSION, toolSkipReason, pathOf, TOOLS } from "../../scripts/tools.ts";
+import { toolSkipReason, pathOf, TOOLS, versionOf } from "../../scripts/tools.ts";
 import { connectToKubernetes } from "../../src/adapters/kubernetes/api.ts";
 import {
   ensurePeerSecret,
@@ -30,6 +30,7 @@ import {
   ROOT,
 } from "../support/chart/helm.ts";
 
+const API_SERVER_VERSION = versionOf("kube-apiserver").slice(1);
 const TOOLS_NEEDED = ["helm", "kustomize", "schemas", "etcd", "kube-apiserver"] as const;
 const NAMESPACE = "restricted";
 const LEVELS = {

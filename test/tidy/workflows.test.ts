@@ -4,7 +4,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { parse } from "yaml";
-import { pathOf, SERVERS } from "../../scripts/tools.ts";
+import { pathOf, SERVERS, versionOf } from "../../scripts/tools.ts";
 import { needs, ROOT } from "../support/chart/helm.ts";
 import { PROFILES } from "../simulation/configuration/profiles.ts";
 import { CONDITIONS } from "../simulation/sweep/conditions.ts";
@@ -132,7 +132,7 @@ it("CodeQL's build passes `build` as the first argument of Go", () => {
 });
 
 it.each(["crane", "helm"] as const)("the release workflow uploads with the %s of the rehearsal", (tool) => {
-  const [, version] = /-(v[\d.]+)\/\w+$/u.exec(pathOf(tool)) ?? [];
+  const version = versionOf(tool, true);
   expect(textOf(`${WORKFLOWS}/release.yml`)).toContain(`/cmd/${tool}@${version}\n`);
 });
 

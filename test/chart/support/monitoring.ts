@@ -4,6 +4,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parse, stringify } from "yaml";
+import { IS_LATEST, pathOf, toolSkipReason } from "../../../scripts/tools.ts";
 import { FEWER_COLLECTIONS } from "../../support/chart/go-runtime.ts";
 
 export const ROOT = join(import.meta.dirname, "..", "..", "..");
@@ -162,12 +163,14 @@ export interface ToolRun {
 
 /** Returns the skip reason, or null if promtool is installed. */
 export function missingPromtool(): string | null {
+  if (IS_LATEST) return toolSkipReason("promtool");
   return spawnSync("promtool", ["--version"]).status === 0 ? null : "needs promtool: Debian's package prometheus";
 }
 
 export function promtool(args: readonly string[], input = ""): ToolRun {
   const env = { ...process.env, ...FEWER_COLLECTIONS };
-  const { status, stdout, stderr, error } = spawnSync("promtool", args, { input, env, encoding: "utf8", cwd: ROOT });
+  const program = IS_LATEST ? pathOf("promtool") : "promtool";
+  const { status, stdout, stderr, error } = spawnSync(program, args, { input, env, encoding: "utf8", cwd: ROOT });
   return { status, output: error === undefined ? `${stdout}${stderr}` : error.message };
 }
 
