@@ -11,7 +11,7 @@ import type { CoreView, PeerView } from "../core/raft/view.ts";
 import type { ClusterMember, PastTenure } from "../ports/application.ts";
 import { isWitnessOf } from "../ports/members.ts";
 import type { GroupRecord } from "../ports/group-lease.ts";
-import type { ApplicationActivity } from "./client-liveness.ts";
+import type { ApplicationActivity } from "./application-activity.ts";
 import type { HolderWatch } from "./holder-watch.ts";
 import type { Peers } from "./peers.ts";
 

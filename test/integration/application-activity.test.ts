@@ -5,7 +5,7 @@
 import { describe, expect, it } from "vitest";
 import { monotonicMs } from "../../src/base/types.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
-import { ApplicationActivity } from "../../src/node/client-liveness.ts";
+import { ApplicationActivity } from "../../src/node/application-activity.ts";
 import { nameOf, NodeWorld } from "../simulation/engine/node-world.ts";
 import { D, TIMING } from "../support/timing.ts";
 

@@ -1,6 +1,6 @@
 /**
  * Only one process in a pod holds the default lock, and another takes over when its session expires
- * (src/node/client-liveness.ts).
+ * (src/node/client-sessions.ts).
  */
 import { describe, expect, it } from "vitest";
 import { present } from "../../src/base/assert.ts";

@@ -1,6 +1,6 @@
 /**
  * An application that only polls `/leader` gets to work at any interval, with the sidecar's default settings
- * (src/node/client-liveness.ts).
+ * (src/node/application-activity.ts).
  */
 import { describe, expect, it } from "vitest";
 import { logLineFor } from "../../src/adapters/ops/log-lines.ts";

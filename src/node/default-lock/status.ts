@@ -12,7 +12,7 @@ import { type FencingToken, monotonicMs, type MonotonicMs, type Now, term as ter
 import { deadlineOf, IssuedDeadline } from "../../core/lease/issued-deadline.ts";
 import type { CommonReason, LeaderResponse } from "../../ports/application.ts";
 import type { LockView } from "../../core/raft/view.ts";
-import type { ClientSessions } from "../client-liveness.ts";
+import type { ClientSessions } from "../client-sessions.ts";
 
 /** The variable part of a `/leader` response, without the change index. */
 export interface LeaderStatus extends Pick<LeaderResponse, "isLeader" | "name" | "token" | "term" | "remainingMs"> {
