@@ -2,6 +2,7 @@
 import { LOCK_COLUMNS, lockCells, lockWarnings, sortLocks } from "../lock-list.ts";
 import type { ClusterLocksResponse, LockDetails } from "../../features/operator/api.ts";
 import { byId, element, setChildren, setText } from "./dom.ts";
+import { headingRow, tableRow } from "./table.ts";
 
 const INITIAL_ROWS = 25;
 const MORE_ROWS = 250;
@@ -12,10 +13,7 @@ export class LockTable {
   #limit = INITIAL_ROWS;
 
   constructor() {
-    setChildren(
-      byId("lock-columns"),
-      LOCK_COLUMNS.map((column) => element("th", "", column)),
-    );
+    setChildren(byId("lock-columns"), [headingRow(LOCK_COLUMNS)]);
     byId("lock-filter").addEventListener("input", ({ target }) => {
       if (target instanceof HTMLInputElement) this.#filter = target.value.trim().toLowerCase();
       this.#limit = INITIAL_ROWS;
@@ -43,7 +41,7 @@ export class LockTable {
       [name, pod, client].some((text) => text?.toLowerCase().includes(this.#filter) === true),
     );
     const shown = matches.slice(0, this.#limit);
-    const rows = shown.map((lock) => element("tr", "", ...lockCells(lock).map((text) => element("td", "", text))));
+    const rows = shown.map((lock) => tableRow(LOCK_COLUMNS, lockCells(lock)));
     setChildren(byId("locks"), rows);
     const total = `${matches.length.toLocaleString("en")}${this.#filter === "" ? "" : " matching"}`;
     setText(byId("lock-count"), `Showing ${shown.length.toLocaleString("en")} of ${total}`);

@@ -3,10 +3,12 @@
  */
 import { formatElapsed } from "../format.ts";
 import { outcomeOf } from "../program.ts";
-import type { HistoryResponse, PastTenure } from "../../ports/application.ts";
+import type { ClusterResponse, HistoryResponse, PastTenure } from "../../ports/application.ts";
 import { hasFailed } from "../../features/programs/api.ts";
 import { element } from "./dom.ts";
+import { tableRow } from "./table.ts";
 
+export const TENURE_COLUMNS = ["Pod", "Duration", "Timeline", "Token", "Began with"];
 const MAX_ROWS = 16;
 
 /**
@@ -20,6 +22,18 @@ function endOf({ end, lapsed, program }: PastTenure, next: PastTenure | undefine
   return program?.exit?.cause === "stop" ? "handed over" : "released";
 }
 
+/**
+ * In a failover, the new Raft leader's claim is in the log while that pod still waits for the old lease to end. The
+ * history can also be newer than `cluster`, but a tenure that is younger than a lease cannot have expired.
+ */
+function isIncoming(tenure: PastTenure, cluster: ClusterResponse, elapsedMs: number): boolean {
+  const { name, term, end, lapsed, firstSeenMs } = tenure;
+  if (end !== "current" || lapsed === true) return false;
+  if (firstSeenMs !== null) return firstSeenMs + elapsedMs < cluster.leaseDurationMs;
+  const isRaftLeader = cluster.members.some((member) => member.name === name && member.role === "leader");
+  return term > cluster.term || (term === cluster.term && isRaftLeader);
+}
+
 /** @param outcome null for the current tenure */
 function describeDuration(outcome: string | null, heldMs: number, isWhole: boolean): string {
   const duration = formatElapsed(heldMs);
@@ -28,12 +42,12 @@ function describeDuration(outcome: string | null, heldMs: number, isWhole: boole
 }
 
 /**
- * @param holder the current holder, whose tenure the history may still lack
+ * @param cluster names the current holder, whose tenure the history may still lack
  * @param elapsedMs the time since the response was received
  */
 export function tenureRows(
   { tenures }: HistoryResponse,
-  holder: string | null,
+  cluster: ClusterResponse,
   elapsedMs: number,
 ): readonly HTMLElement[] {
   const shown = tenures.slice(0, MAX_ROWS);
@@ -42,8 +56,9 @@ export function tenureRows(
 
   return shown.map((tenure, index) => {
     const { name, token, end, firstSeenMs, lastSeenMs } = tenure;
-    const isCurrent = name === holder && end === "current";
-    const outcome = outcomeOf(tenure) ?? endOf(tenure, shown[index - 1]);
+    const isCurrent = name === cluster.standing.name && end === "current";
+    const isTakingOver = !(isCurrent && firstSeenMs !== null) && isIncoming(tenure, cluster, elapsedMs);
+    const outcome = isTakingOver ? "taking over" : (outcomeOf(tenure) ?? endOf(tenure, shown[index - 1]));
     const endMs = isCurrent ? 0 : (lastSeenMs ?? 0) + elapsedMs;
     const heldMs = (firstSeenMs ?? 0) + elapsedMs - endMs;
 
@@ -56,17 +71,13 @@ export function tenureRows(
     const isWhole = typeof tenures[index + 1]?.firstSeenMs === "number";
     const cells = [
       name,
-      isSeen ? describeDuration(isCurrent ? null : outcome, heldMs, isWhole) : outcome,
-      isSeen ? element("em", isWhole ? "" : "open", bar) : "not observed by this pod",
+      isSeen && !isTakingOver ? describeDuration(isCurrent ? null : outcome, heldMs, isWhole) : outcome,
+      isSeen ? element("em", isWhole ? "" : "open", bar) : isTakingOver ? "" : "not observed by this pod",
       String(token),
       tenure.cause ?? "",
     ];
 
     const isFailure = tenure.program !== undefined && hasFailed(tenure.program);
-    return element(
-      "tr",
-      isFailure ? "trouble" : isCurrent ? "current" : "",
-      ...cells.map((cell) => element("td", "", cell)),
-    );
+    return tableRow(TENURE_COLUMNS, cells, isFailure ? "trouble" : isCurrent ? "current" : "");
   });
 }
