@@ -165,7 +165,7 @@ describe("alert annotations", () => {
     );
     const dropsPod = /^\s*(?:\(\s*)?(?:group:|max by \(cluster, namespace, group\)|absent)/u.test(expr);
     if (dropsPod) expect(used.has("pod")).toBe(false);
-    for (const label of used) expect([...TARGET_LABELS, "peer", "outcome"]).toContain(label);
+    for (const label of used) expect([...TARGET_LABELS, "peer", "name", "outcome"]).toContain(label);
   });
 });
 

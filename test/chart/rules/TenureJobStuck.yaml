@@ -22,7 +22,7 @@ tests:
               summary: A scheduled job of app is missing its runs.
               description: >-
                 A run of a scheduled job in shop/app is still in progress although a later run was due. The job is
-                skipped until that run ends. The command "tenure jobs" shows its pod.
+                skipped until that run ends. The command "tenure jobs" lists it as stuck.
       - eval_time: 91m
         alertname: TenureJobStuck
         exp_alerts: []
