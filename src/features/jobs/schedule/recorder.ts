@@ -58,7 +58,6 @@ export class ScheduleRecorder {
     const at = clock.monotonic();
     if (last?.key === key && at - last.at < MAX_WAIT_MS) return last;
 
-    if (missed !== undefined && last?.key !== key) this.#reportUnlessRecorded(name, missed);
     if (this.#unanswered >= MAX_JOB_RECORDS) return { key, at };
     if (abandonedRun !== undefined)
       jobs.submit(() => ({
@@ -83,6 +82,8 @@ export class ScheduleRecorder {
       ({ kind }) => {
         this.#unanswered -= 1;
         if (kind === "full") this.#fullAt = clock.monotonic();
+        // A pod that the leader does not hear has an outdated record, and would report runs that have started.
+        if (missed !== undefined && last?.key !== key) this.#reportUnlessRecorded(name, missed);
       },
     );
     return { key, at };
