@@ -205,6 +205,65 @@ describe("an operator", () => {
     expect([scheduled.dueTimes, status(scheduled)?.state]).toEqual([[0, DAY_MS], "succeeded"]);
   });
 
+  it.each([
+    { force: true, attempts: 1, first: SUCCEEDS },
+    { force: false, attempts: 2, first: FAILS },
+  ])("reruns a night once if a pod returns with its old record: $first.outcome", async ({ force, attempts, first }) => {
+    const scheduled = await Scheduled.start(3);
+    const { world, starts } = scheduled;
+    const [leader = 0, other = 0, returning = 0] = scheduled.pods.byRole;
+    const work = () => (starts.length < attempts ? first : { ...SUCCEEDS, workMs: 20_000 });
+    for (const pod of [leader, other]) scheduled.follow(pod, { attempts, work });
+    await scheduled.untilStarts(attempts);
+    await world.run(D);
+    world.isolate(returning);
+    await world.until("the pod is removed", () => world.members().length === 2, 5 * MINUTE_MS);
+
+    const command = run(scheduled, leader, scheduled.dueAt, force);
+    await scheduled.untilStarts(attempts + 1);
+    world.heal();
+    await world.run(15_000);
+    expect([world.members().length, scheduled.jobs(leader).list().statuses?.[0]?.state]).toEqual([3, "running"]);
+    expect(await settled(scheduled, command)).toMatchObject({ outcome: "succeeded" });
+    await world.run(MINUTE_MS);
+    expect(starts).toHaveLength(attempts + 1);
+  });
+
+  it("gets one extra run if the scheduled one overtakes a caller that was advised to make it", async () => {
+    const scheduled = await Scheduled.start(2);
+    const { world, pods, dueAt } = scheduled;
+    scheduled.follow(1, { work: () => ({ ...SUCCEEDS, workMs: 2_000 }) });
+    await world.run(dueAt - 700 - pods.now());
+    const command = run(scheduled, 0, null);
+    await world.run(500);
+    const plan = scheduled.jobs(0).plan("report", { calendar: DAILY, attempts: 1, maxDelayMs: HOUR_MS }, null);
+    await scheduled.untilStarts(1);
+    expect(await pods.run(0, { ...plan.run, outcome: "succeeded" })).toBe("started");
+    expect(await settled(scheduled, command)).toMatchObject({ dueAt: plan.run?.dueAt, outcome: "succeeded" });
+    await world.run(30_000);
+    expect(scheduled.dueTimes).toEqual([0]);
+  });
+
+  it("can run a missed night at once, although a pause has held back the attempts of the one before", async () => {
+    const scheduled = await afterFirstRun(1, { attempts: 3, work: () => FAILS });
+    await pause(scheduled, true);
+    scheduled.setClocks(scheduled.dueAt + DAY_MS + 2 * HOUR_MS);
+    await pause(scheduled, false);
+    void run(scheduled, 0, scheduled.dueAt + DAY_MS);
+    await scheduled.world.run(10_000);
+    expect(scheduled.dueTimes).toEqual([0, DAY_MS]);
+  });
+
+  it("has the attempts of a backfill continued after the loss of all pods", async () => {
+    const scheduled = await Scheduled.start(1);
+    scheduled.follow(0, { attempts: 2, work: ({ dueAt }) => (dueAt < scheduled.dueAt ? ENDLESS() : SUCCEEDS) });
+    await scheduled.untilStarts(1);
+    run(scheduled, 0, scheduled.dueAt - DAY_MS, true).catch(() => undefined);
+    await scheduled.world.run(MINUTE_MS);
+    await scheduled.loseAll({ attempts: 2 });
+    expect(scheduled.dueTimes).toEqual([0, -DAY_MS, -DAY_MS]);
+  });
+
   it("finds each command in the log", async () => {
     const scheduled = await afterFirstRun(1);
     await pause(scheduled, true);

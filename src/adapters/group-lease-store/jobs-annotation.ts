@@ -8,12 +8,12 @@ import type { GroupRecord } from "../../ports/group-lease.ts";
 import type { Observer } from "../../ports/observer.ts";
 import { type Encoded, encodeMarkCount, encodeMarks, encodeRelease } from "./job-records.ts";
 
-/** After a rejection, this many writes use the form that was accepted. */
-const REDUCED_WRITES = 20;
+/** After each further rejection, twice as many writes use the form that was accepted, up to this number. */
+const MAX_REDUCED_WRITES = 32;
 
 export class JobsAnnotation {
   readonly #observer: Observer | undefined;
-  #reduced = { skippedForms: 0, writesLeft: 0 };
+  #reduced = { skippedForms: 0, writes: 0, writesLeft: 0 };
   #hasSurplus = false;
 
   constructor(observer: Observer | undefined) {
@@ -31,7 +31,7 @@ export class JobsAnnotation {
       try {
         const result = await send(text);
         if (at > first) this.#onRejection(at, omitted, rejection);
-        else if (at === 0) this.#reportSurplus(omitted);
+        else if (at === 0) this.#onAcceptance(omitted);
         return result;
       } catch (error) {
         if (!isRejection(error)) throw error;
@@ -42,11 +42,14 @@ export class JobsAnnotation {
   }
 
   #onRejection(skippedForms: number, count: number, error: unknown): void {
-    this.#reduced = { skippedForms, writesLeft: REDUCED_WRITES };
+    // The first rejection may have had another cause, such as an expired token.
+    const writes = Math.min(2 * this.#reduced.writes || 1, MAX_REDUCED_WRITES);
+    this.#reduced = { skippedForms, writes, writesLeft: writes - 1 };
     this.#observer?.observe({ kind: "jobRecordsOmitted", count, rejection: messageOf(error) });
   }
 
-  #reportSurplus(count: number): void {
+  #onAcceptance(count: number): void {
+    this.#reduced.writes = 0;
     if (count > 0 && !this.#hasSurplus) this.#observer?.observe({ kind: "jobRecordsOmitted", count });
     this.#hasSurplus = count > 0;
   }

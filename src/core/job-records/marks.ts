@@ -42,7 +42,12 @@ export function isNewMiss(
   const [, reportedAt = 0] = credibleMemory(record, horizon).missed ?? [];
   const floor = record.floor ?? 0;
   if (lastAt <= reportedAt || (floor >= firstAt && floor <= horizon)) return false;
-  return !record.occurrences.some(([dueAt]) => dueAt >= firstAt && dueAt <= lastAt);
+
+  // A schedule's own run advances the mark. Otherwise a start between the two times is a run by hand.
+  const hasAdvanced = (record.schedule?.[1] ?? Infinity) > firstAt;
+  const contradicts = (dueAt: number): boolean =>
+    hasAdvanced ? dueAt >= firstAt && dueAt <= lastAt : dueAt === firstAt || dueAt === lastAt;
+  return !record.occurrences.some(([dueAt]) => contradicts(dueAt));
 }
 
 /** Whether a lost group may have started the first of the occurrences that the record has as missed. */
@@ -56,9 +61,12 @@ export function isMissInDoubt({ missed, doubtUntil = -1 }: JobRecord): boolean {
  * @param untilMs the time after which the lost group could start no run
  */
 export function inDoubt(record: JobRecord, untilMs: number): JobRecord {
-  const doubted = { ...withoutOpenRequest(record), doubtUntil: untilMs };
-  // The claim that was withdrawn may have been made again.
+  return { ...withoutWithdrawal(withoutOpenRequest(record)), doubtUntil: untilMs };
+}
+
+/** Counts a withdrawn attempt as started, because a lost group may have accepted its claim again. */
+export function withoutWithdrawal(record: JobRecord): JobRecord {
   const { run, state, durationMs, attemptsLeft = 0 } = record;
-  if (run === null || state !== "failed" || durationMs !== undefined || attemptsLeft === 0) return doubted;
-  return { ...withState(doubted, run, "running"), attemptsLeft: attemptsLeft - 1 };
+  if (run === null || state !== "failed" || durationMs !== undefined || attemptsLeft === 0) return record;
+  return { ...withState(record, run, "running"), attemptsLeft: attemptsLeft - 1 };
 }

@@ -1,8 +1,8 @@
 /** Combines two records of one job (J5). Each function returns what `current` has, unless `other` adds to it. */
 import { prevailingAttempt } from "./attempts.ts";
-import { type History, historyOf, type ListedRun, trimmed, withHistory } from "./history.ts";
-import { mergeMarks } from "./marks.ts";
-import { mergeSteering } from "./steering.ts";
+import { type History, historyOf, type ListedRun, trimmed, withHistory, withRun } from "./history.ts";
+import { mergeMarks, withoutWithdrawal } from "./marks.ts";
+import { isRequested, mergeSteering } from "./steering.ts";
 import { isRunning, type JobRecord, MEMORY_FIELDS, memoryOf, type RunState } from "./table.ts";
 
 /**
@@ -10,7 +10,9 @@ import { isRunning, type JobRecord, MEMORY_FIELDS, memoryOf, type RunState } fro
  */
 export function mergeRecords(current: JobRecord | undefined, other: JobRecord, wallMs = Infinity): JobRecord {
   if (current === undefined) return other;
-  const merged = mergeRuns(current, other);
+  // The doubt about a withdrawal must outlast the copies that lack it (J19).
+  const isDoubted = other.run === current.run && (other.dueAt ?? Infinity) <= (current.doubtUntil ?? -1);
+  const merged = mergeRuns(current, isDoubted ? withoutWithdrawal(other) : other);
   const memory = { ...mergeMarks(current, other, merged, wallMs), ...mergeSteering(current, other, wallMs) };
   if (MEMORY_FIELDS.every((field) => merged[field] === memory[field])) return merged;
 
@@ -20,21 +22,40 @@ export function mergeRecords(current: JobRecord | undefined, other: JobRecord, w
 }
 
 function mergeRuns(current: JobRecord, other: JobRecord): JobRecord {
+  const rerun = [current, other].find((each) => isRerunSince(each, each === current ? other : current));
+  const prevailing = rerun ?? prevailingAttempt(current, other);
+  const addsOutcome = other.run === current.run && isRunning(current.state) && hasEnded(other.state ?? "unknown");
+  const newer = prevailing ?? (addsOutcome || other.startedAt > current.startedAt ? other : current);
+
   const ours = historyOf(current);
-  const theirs = historyOf(other);
+  const merged = mergeHistories(ours, historyOf(other), prevailing);
+  const repeated = rerun && historyOf(rerun).runs.find(({ run }) => run === rerun.run);
+  const history = repeated ? withRun(merged, repeated) : merged;
+  if (newer === current && isSameHistory(history, ours)) return current;
+
+  const state = history.runs.find(({ run }) => run === newer.run)?.state ?? "unknown";
+  return withHistory(state === "unknown" ? newer : { ...newer, state }, history);
+}
+
+/** An operator's run replaces whatever an older record has of its occurrence, even a success (J21). */
+function isRerunSince(record: JobRecord, older: JobRecord): boolean {
+  const hasSameRun = isRequested(older) && older.dueAt === record.dueAt && older.request?.[1] === record.request?.[1];
+  return isRequested(record) && !hasSameRun && record.startedAt > older.startedAt;
+}
+
+function mergeHistories(ours: History, theirs: History, prevailing: JobRecord | null): History {
   const floors = [ours.floor, theirs.floor].filter((floor) => floor !== null);
   const floor = floors.length === 0 ? null : Math.max(...floors);
-  const prevailing = prevailingAttempt(current, other);
   const known = ours.runs.map((each) => mergeRun(each, theirs, prevailing));
   const isKnown = new Set(known.map(({ dueAt }) => dueAt));
   const missing = theirs.runs.filter(({ dueAt }) => !isKnown.has(dueAt) && dueAt > (floor ?? -1));
-  const addsOutcome = other.run === current.run && isRunning(current.state) && hasEnded(other.state ?? "unknown");
-  const newer = prevailing ?? (addsOutcome || other.startedAt > current.startedAt ? other : current);
-  const isUnchanged = missing.length === 0 && floor === ours.floor && known.every((run, at) => run === ours.runs[at]);
-  if (newer === current && isUnchanged) return current;
-  const history = trimmed({ runs: [...known, ...missing], floor });
-  const state = history.runs.find(({ run }) => run === newer.run)?.state ?? "unknown";
-  return withHistory(state === "unknown" ? newer : { ...newer, state }, history);
+  return trimmed({ runs: [...known, ...missing], floor });
+}
+
+function isSameHistory(one: History, other: History): boolean {
+  const isSameRun = ({ dueAt, run, state }: ListedRun, at: number): boolean =>
+    other.runs[at]?.dueAt === dueAt && other.runs[at].run === run && other.runs[at].state === state;
+  return one.floor === other.floor && one.runs.length === other.runs.length && one.runs.every(isSameRun);
 }
 
 /**

@@ -51,23 +51,16 @@ export class ScheduleRecorder {
    * @param last the result for the caller's previous plan
    */
   record(name: string, plan: Plan, terms: Terms | null, last: Submitted | null): Submitted | null {
-    const { mark, missed, abandonedRun } = plan;
-    if ((mark ?? missed ?? abandonedRun ?? terms) === null) return null;
+    const { mark, missed, abandoned } = plan;
+    if ((mark ?? missed ?? abandoned ?? terms) === null) return null;
     const { clock, jobs, podName } = this.#options;
-    const key = `${mark?.[1]} ${missed?.[1]} ${abandonedRun}`;
+    const key = `${mark?.[1]} ${missed?.[1]} ${abandoned?.run}`;
     const at = clock.monotonic();
     if (last?.key === key && at - last.at < MAX_WAIT_MS) return last;
 
     if (this.#unanswered >= MAX_JOB_RECORDS) return { key, at };
-    if (abandonedRun !== undefined)
-      jobs.submit(() => ({
-        kind: "finish",
-        name,
-        run: abandonedRun,
-        outcome: "failed",
-        durationMs: null,
-        givesUp: true,
-      }));
+    if (abandoned !== undefined)
+      jobs.submit(() => ({ kind: "finish", name, ...abandoned, durationMs: null, givesUp: true }));
 
     const now = unixMs(clock);
     const record: JobRecord = {

@@ -39,10 +39,13 @@ it("a rejected copy is replaced at once by the number of its schedules, and is t
   expect({ ...decodeMarks(await write(marked(40))).marks }).toEqual({ writtenAt: 1, omitted: 40, jobs: [] });
   expect(events).toEqual([{ kind: "jobRecordsOmitted", count: 40, rejection: "too long" }]);
 
-  for (let round = 0; round < 20; round += 1) await write(marked(40));
-  expect(sent).toHaveLength(22);
-  await write(marked(40));
-  expect(sent).toHaveLength(24);
+  const retries: number[] = [];
+  for (let round = 1; round <= 100; round += 1) {
+    const before = sent.length;
+    await write(marked(40));
+    if (sent.length - before === 2) retries.push(round);
+  }
+  expect(retries).toEqual([1, 3, 7, 15, 31, 63, 95]);
 });
 
 it("a write succeeds even if any annotation is rejected", async () => {
