@@ -1,4 +1,4 @@
-# A throwaway Prometheus for the quick start. It finds the sidecars of the release "app" in the namespace "demo" through
+# A throwaway Prometheus for the poller. It finds the sidecars of the release "app" in the namespace "demo" through
 # their headless Service. The alerts and the dashboard need the setup in docs/operations/monitoring.md instead.
 apiVersion: v1
 kind: ConfigMap

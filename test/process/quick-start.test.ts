@@ -24,7 +24,8 @@ function commandsOf(page: string, heading: string): readonly string[] {
   return [...text.matchAll(/^```sh\n(.*?)^```$/gmsu)].map(([, commands = ""]) => commands);
 }
 
-const [START = "", ...QUICK_START] = commandsOf("docs/getting-started/quick-start.md", "## On a cluster");
+const PAGE = "docs/getting-started/quick-start.md";
+const [START = "", BUILD = "", WRAPPED = "", POLLING = ""] = commandsOf(PAGE, "## On a cluster");
 
 /** Starts the quick start's sidecars in one terminal, and runs the commands in another. */
 async function besideSidecars(context: TestContext, commands: string, env: Record<string, string> = {}) {
@@ -52,16 +53,30 @@ const SYSTEMS = [
   { system: "an imitation of macOS", NODE_OPTIONS: `--import=${import.meta.resolve("../support/like-macos.mjs")}` },
 ];
 
-it.for(SYSTEMS)("the quick start fails over with a higher token on $system", async ({ NODE_OPTIONS }, context) => {
+/** Checks that the first and the second worker took this many turns each, and that every turn had a higher token. */
+function expectTurns(stdout: string, turns: number): void {
+  const turn = String.raw`(?:first works with token \d+\n)+(?:second works with token \d+\n)+`;
+  expect(stdout).toMatch(new RegExp(`^(?:${turn}){${turns}}$`, "u"));
+  const tokens = [...new Set(stdout.match(/\d+/gu))].map(Number);
+  expect(tokens).toHaveLength(2 * turns);
+  expect(tokens).toEqual(tokens.toSorted((a, b) => a - b));
+}
+
+it("the quick start hands a wrapped worker over, and then fails a poller over", async (context) => {
+  context.skip(missingProgram(["go"]) !== null, "needs go");
+  // `npm test` has built tenure-run, and other tests are using it.
+  const { stdout } = await besideSidecars(context, `npm() { :; }\n${BUILD}${WRAPPED}wait $second\n${POLLING}`);
+  expectTurns(stdout, 2);
+});
+
+it.for(SYSTEMS)("the quick start's poller fails over by itself on $system", async ({ NODE_OPTIONS }, context) => {
   // The commands run in a POSIX shell, with no other programs than Node.js and sleep, and without /proc.
   const bare = `
     mkdir "$TMPDIR/bin" && ln -s "$(command -v node)" "$(command -v sleep)" "$TMPDIR/bin" || exit
     unshare --mount /bin/sh -c 'mount -t tmpfs none /proc && PATH=$TMPDIR/bin exec /bin/sh -c "$COMMANDS"'
   `;
-  const { stdout } = await besideSidecars(context, bare, { COMMANDS: QUICK_START.join(""), NODE_OPTIONS });
-  expect(stdout).toMatch(/^(?:first works with token \d+\n)+(?:second works with token \d+\n)+$/u);
-  const tokens = [...new Set(stdout.match(/\d+/gu))].map(Number);
-  expect(tokens).toEqual(tokens.toSorted((a, b) => a - b));
+  const { stdout } = await besideSidecars(context, bare, { COMMANDS: POLLING, NODE_OPTIONS });
+  expectTurns(stdout, 1);
 });
 
 it("the guide's first consumer finishes its message before the second begins", async (context) => {
