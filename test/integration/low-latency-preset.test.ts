@@ -1,4 +1,4 @@
-/** The low-latency preset does what docs/operations/tuning.md and docs/internals/operations.md state. */
+/** The low-latency preset does what docs/operations/tuning.md states. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import * as v from "valibot";

@@ -1,4 +1,4 @@
-/** The recovery times that docs/internals/operations.md states for a fully stretched lease, and the advised timeout. */
+/** The recovery times that docs/reference/failures.md states for a fully stretched lease, and the advised timeout. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
@@ -16,7 +16,7 @@ function statedMs(page: string, text: string): number {
   return 1_000 * Number.parseFloat(present(rest, `${page} must contain "${text}"`));
 }
 
-const rowMs = (row: string): number => statedMs("internals/operations.md", `| ${row} | `);
+const rowMs = (row: string): number => statedMs("reference/failures.md", `| ${row} | `);
 
 async function stretched(size: number): Promise<NodeWorld> {
   const world = await FeatureWorld.formed(size, withDefaults());
@@ -52,7 +52,7 @@ describe("under a fully stretched lease, the documented times hold after", () =>
     const { leaderMs, lockMs } = await crash(await stretched(2), 1);
     expectAbout(leaderMs, rowMs("Leader failover"));
     expectAbout(lockMs, lockFailoverMs);
-    expect(lockMs).toBeLessThan(statedMs("guides/distributed-locks.md", "**Use "));
+    expect(lockMs).toBeLessThan(statedMs("guides/distributed-locks.md", "only the wait. Use "));
   });
 
   it("the crash of a leader whose successor has not observed the stall", async () => {

@@ -1,6 +1,6 @@
 /**
  * The contract of tenure-run: a program observes the same in a pod deletion and in a handover as it does when a plain
- * container is stopped. docs/internals/tenure-run.md lists the remaining differences.
+ * container is stopped. docs/reference/programs.md lists the remaining differences.
  */
 import { execFile, spawn } from "node:child_process";
 import { createHash, randomBytes } from "node:crypto";

@@ -1,6 +1,6 @@
 /**
  * One pod of a healthy group fails, while every other pod works under a mutex, a share and a job. No client library
- * may have to stop that work. docs/internals/failures.md states for which settings this holds, and the known limits.
+ * may have to stop that work. docs/internals/named-locks.md states the settings and the known limits.
  */
 import { DEFAULT_TIMING, scaledTiming } from "../configuration/scenario.ts";
 import type { Counters } from "../configuration/swarm.ts";
@@ -69,7 +69,7 @@ export interface Trial {
   readonly returnMs: number | null;
 }
 
-/** The moments at which docs/internals/failures.md allows a failure to stop the work of healthy pods. */
+/** The moments at which docs/internals/named-locks.md allows a failure to stop the work of healthy pods. */
 export type KnownLimit =
   | "the leader fails while it raises its lease"
   | "a pair's leader fails while it hands over"

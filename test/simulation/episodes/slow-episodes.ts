@@ -1,6 +1,6 @@
 /**
  * Measures the time without a leader while the disks, the API server or the nodes are slow. The bounds apply to
- * the default settings, and docs/internals/failures.md gives the highest for each condition.
+ * the default settings, and docs/reference/failures.md gives the highest for each condition.
  */
 import { present } from "../../../src/base/assert.ts";
 import { isVoter } from "../faults/disturbances.ts";
