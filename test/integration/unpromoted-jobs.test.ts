@@ -1,6 +1,6 @@
 /** The calls of scheduled jobs in a pod that awaits its promotion, or loses it. */
 import { describe, expect, it } from "vitest";
-import { MISSED_AFTER_MS } from "../../src/features/jobs/call/standby.ts";
+import { MISSED_AFTER_MS } from "../../src/features/jobs/call/unpromoted.ts";
 import { D } from "../support/timing.ts";
 import { type CallOptions, JobPods } from "./support/job-pods.ts";
 import { setPromoted } from "./support/promotion.ts";

@@ -77,8 +77,8 @@ export class Dialler {
     return !this.#isStopped && this.#connection !== null && this.#connection.send(frame);
   }
 
-  tick(isStandby: boolean): void {
-    this.#connection?.tick(isStandby && !this.#mayBeStale);
+  tick(isDormant: boolean): void {
+    this.#connection?.tick(isDormant && !this.#mayBeStale);
   }
 
   /** Keeps dialling until `stop` is called. Resolves when the last connection has closed. */

@@ -70,7 +70,7 @@ export interface Group extends MembershipInput {
   /** All voters except the leader. */
   readonly voters: readonly PeerState[];
   /** The learners that could be promoted now, in order of preference. */
-  readonly standbys: readonly PeerState[];
+  readonly spares: readonly PeerState[];
   /** The newest learner of each pod name. */
   readonly newestLearners: ReadonlyMap<string, PeerState>;
   /** Orders members by their bid for a seat. Priority breaks a tie, unless it would give a node or zone a majority. */
@@ -102,8 +102,8 @@ export function groupOf(input: MembershipInput): Group {
       ? byBid(a, b) || a.majorities - b.majorities || b.priority - a.priority || a.crowding - b.crowding
       : byPreference(a, b);
   // On a tie the newest wins, so that a rolling update does not give seats to the pods that it stops next.
-  const standbys = promotable.toReversed().toSorted(bySeat);
-  return { ...input, others, voters, standbys, newestLearners, bySeat };
+  const spares = promotable.toReversed().toSorted(bySeat);
+  return { ...input, others, voters, spares, newestLearners, bySeat };
 }
 
 /** For a member that has never responded, this counts from the election or from its addition, whichever is later. */

@@ -29,9 +29,9 @@ export function isLostWitness({ groupName, view }: Group, { member, sinceContact
 
 /** A witness that is a learner, and whose seat would be reserved after its promotion. */
 export function waitingWitness(group: Group): PeerState | undefined {
-  const { view, standbys, bids } = group;
+  const { view, spares, bids } = group;
   if (countVotingWitnesses(group) >= witnessSeatsAmong(view.configuration.voters.length + 1)) return undefined;
-  return standbys.find(({ isWitness, member }) => isWitness && !bids.isSlow(member.id));
+  return spares.find(({ isWitness, member }) => isWitness && !bids.isSlow(member.id));
 }
 
 /** Whether the member is healthy and eligible, and runs outside a node or zone that has all the other seats. */

@@ -17,11 +17,11 @@ it("does not follow a redirect loop between two members that name each other as 
 it.each([
   ["a voter", 0, [3, 4]],
   ["a learner", 3, [0, 1, 2]],
-])("puts only the connections between learners and voters on standby, in %s", (_role, own, standby) => {
+])("makes only the connections between learners and voters dormant, in %s", (_role, own, dormant) => {
   const transport = { setPeers: vi.fn(), connectedId: () => null, hostOf: () => null };
   const configuration = { voters: [0, 1, 2].map((nth) => memberAt(nth)), learners: [memberAt(3), memberAt(4)] };
   const self = memberAt(own);
   const membership = { self, isLeader: false, configuration, committedConfiguration: configuration };
   new Peers(self.name, transport, () => membership).syncConnections(monotonicMs(0));
-  expect(transport.setPeers.mock.lastCall?.[1]).toEqual(standby.map((nth) => memberAt(nth)));
+  expect(transport.setPeers.mock.lastCall?.[1]).toEqual(dormant.map((nth) => memberAt(nth)));
 });

@@ -123,7 +123,7 @@ describe("the votes", () => {
     ],
     ["wait for the ticket of the new voter", { ...CROWDED, published: "a b c d e" }, "promote f"],
     [
-      "go to the farthest standby",
+      "go to the farthest spare",
       { voters: "a b c d", learners: "e f", places: "a:1 b:1 c:2 d:2 e:3 f:1" },
       "promote e",
     ],

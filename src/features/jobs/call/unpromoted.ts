@@ -1,6 +1,6 @@
 /**
  * The rules for a call in an unpromoted pod (docs/internals/jobs.md#unpromoted-pods). Such a call makes
- * no claim, but stands by in case no promoted pod calls the same run.
+ * no claim, but waits in case no promoted pod calls the same run.
  *
  * Schedulers with a fixed delay or rate fire at a different time in each pod. A wait for the other pods would then
  * block a healthy canary's scheduler, so a call waits only if they are expected now, or if none of them is promoted.
@@ -12,13 +12,13 @@ import type { JobSkip } from "../api.ts";
 import type { CallFacts } from "./state.ts";
 
 /** The libraries give up on a call after 30 s. */
-const MAX_STANDBY_MS = 25_000;
+const MAX_UNPROMOTED_WAIT_MS = 25_000;
 /** A caller with a count repeats its request, and can be dismissed in between. */
-const COUNTED_STANDBY_MS = 1_000;
+const COUNTED_WAIT_MS = 1_000;
 /** Calls of one schedule that are this close count as simultaneous. */
 const TOGETHER_MS = 5_000;
 const MINUTE_MS = 60_000;
-/** Outlasts the standby of tenure-run, and a late call in a promoted pod. */
+/** Outlasts the wait of tenure-run, and a late call in a promoted pod. */
 export const MISSED_AFTER_MS = 120_000;
 
 /** Whether the record shows that another call has started this run. */
@@ -33,14 +33,14 @@ export function hasStartedElsewhere(record: JobRecord | undefined, jobClaim: Job
   return delayMs < MINUTE_MS - TOGETHER_MS && (denial !== null || delayMs > -TOGETHER_MS);
 }
 
-export function keepsStandingBy(facts: CallFacts): boolean {
+export function mayKeepWaiting(facts: CallFacts): boolean {
   const { jobClaim, replica, wallMs, waitedMs, pod } = facts;
   if (hasStartedElsewhere(replica.latest, jobClaim, wallMs)) return false;
-  if (jobClaim.attemptsLeft !== undefined) return waitedMs < COUNTED_STANDBY_MS;
-  return waitedMs < MAX_STANDBY_MS && (!pod.seesPromotedPod || isExpectedNow(facts));
+  if (jobClaim.attemptsLeft !== undefined) return waitedMs < COUNTED_WAIT_MS;
+  return waitedMs < MAX_UNPROMOTED_WAIT_MS && (!pod.seesPromotedPod || isExpectedNow(facts));
 }
 
-export function skipOfStandby(facts: CallFacts): JobSkip {
+export function skipOfUnpromoted(facts: CallFacts): JobSkip {
   const { jobClaim, replica, pod } = facts;
   const isSuperseded = (replica.latest?.dueAt ?? 0) > (jobClaim.dueAt ?? 0);
   const callsAgain = jobClaim.attemptsLeft !== undefined && !isSuperseded;
