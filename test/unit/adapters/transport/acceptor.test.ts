@@ -64,7 +64,7 @@ describe("inbound handshake", () => {
       kind: "welcome",
       magic: "tenure",
       protocol: 4,
-      version: "0.1.0 r10",
+      version: "0.1.0 r11",
       group: "app",
       groupId: GROUP_ID,
       from: peerAt("app-0", 1, `127.0.0.1:${acceptor.port}`),
