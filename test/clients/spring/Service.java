@@ -43,7 +43,7 @@ public class Service {
         SpringApplication.run(Service.class, args);
     }
 
-    /** Spring Boot uses this scheduler with virtual threads. */
+    /** The scheduler that Spring Boot uses with virtual threads, but on platform threads. */
     @Bean
     @Profile("thread-per-run")
     static SimpleAsyncTaskScheduler taskScheduler() {
@@ -93,6 +93,7 @@ public class Service {
 
         long ownToken = token;
         while (Files.exists(Path.of("slow"))) {
+            if (Thread.currentThread().isVirtual()) System.out.println("reporting in a virtual thread");
             print("reporting", ownToken);
             Thread.sleep(100);
         }

@@ -15,7 +15,7 @@ const VERSIONS = [
   { boot: "3.5.7", spring: "6.2.12", shedLock: "6.10.0", junit: "1.12.2" },
   { boot: "4.2.1", spring: "7.1.1", shedLock: "7.12.0", junit: "6.1.3" },
 ];
-const SCHEDULERS = ["default", "thread-per-run"];
+const SCHEDULERS = ["default", "thread-per-run", "virtual-threads"];
 
 /** Starts two services in a group of three pods, and returns once the first leads and the second is ready. */
 async function startServices(
@@ -25,6 +25,7 @@ async function startServices(
   const group = await startGroup({ size: 3, defaultTiming: true });
   const holder = await group.untilFormed();
   const command = ["Service", `--spring.profiles.active=${profile}`];
+  if (profile === "virtual-threads") command.push("--spring.threads.virtual.enabled=true");
   const first = new Application(holder, classPath, ...command);
   const token = await first.seen("polled");
 
@@ -68,6 +69,7 @@ describeWithJava.each(VERSIONS)("the election in Spring Boot $boot (needs javac 
     expect(second.events.map(({ kind }) => kind)).toEqual(["ready"]);
 
     await duringTask(first, token, () => first.sidecar.request("POST", "/transfer"));
+    expect(first.log.includes("reporting in a virtual thread")).toBe(profile === "virtual-threads");
     const pollCount = first.events.filter(({ kind }) => kind === "polled").length;
     const secondToken = await second.seen("polled", token + 1);
 
