@@ -140,6 +140,26 @@ class SuiteTest {
         }
     }
 
+    /** Spring 7 injects the enclosing instance from the nested class's context, and Spring 6 from its own. */
+    static class WithNestedContext extends Leads {
+        @Nested
+        @TestPropertySource(properties = "context=other")
+        class First {
+            @Test
+            void leads() {
+                awaitTerm();
+            }
+        }
+
+        @Nested
+        class Second {
+            @Test
+            void leads() {
+                awaitTerm();
+            }
+        }
+    }
+
     static class BesideOthers extends Base {
         @Test
         void keepsItsTerm() {
@@ -190,6 +210,12 @@ class SuiteTest {
         sidecar = FakeSidecar.install();
         run(Leads.class, WithNested.class, Leads.class);
         assertThat(TERMS).hasSize(1);
+    }
+
+    @Test
+    void leadsInANestedClassWithItsOwnContext() {
+        sidecar = FakeSidecar.install();
+        run(WithNestedContext.class, Leads.class, WithNestedContext.class);
     }
 
     @Test
