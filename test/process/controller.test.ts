@@ -1,5 +1,6 @@
 /** Runs controller-runtime managers beside real sidecars. Only one may reconcile at a time. */
 import { execFileSync } from "node:child_process";
+import { copyFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { afterAll, beforeAll, describe, expect, it, onTestFailed, onTestFinished } from "vitest";
@@ -9,6 +10,7 @@ import { ApiServer } from "../chart/support/api-server.ts";
 import { missingProgram } from "../support/example-worker.ts";
 import { reserveDeadPort } from "../support/dead-port.ts";
 import { startGroup } from "../support/process-test.ts";
+import type { Sidecar } from "../support/sidecar.ts";
 import { Singleton, workIntervalsOf } from "../support/singletons.ts";
 import { createTemporaryDirectory, type TemporaryDirectory } from "../support/temporary-directory.ts";
 import { HANG_TIMEOUT_MS } from "../support/timeout.ts";
@@ -22,6 +24,18 @@ const MODULE = join(import.meta.dirname, "..", "..", "clients", "go", "controlle
 const missing = missingProgram(["go"]);
 /** Allows for the first compilation of client-go. */
 const COMPILE_TIMEOUT_MS = 2 * HANG_TIMEOUT_MS;
+/** An operator may use a later client-go than the module requires. This one changed how a manager releases its lock. */
+const LATER_CLIENT_GO = "v0.38.0";
+
+/** Without a second contender, a released lock would stay in the leader's pod, and move later because that is idle. */
+async function countContenders(sidecar: Sidecar): Promise<number> {
+  return (await sidecar.cluster()).members.filter((each) => each.wantsLeadership === true).length;
+}
+
+/** A successor leads before its claim is committed, and only then appears in the history. */
+async function latestTenureOf(sidecar: Sidecar): Promise<unknown> {
+  return (JSON.parse((await sidecar.request("GET", "/history")).text) as HistoryResponse).tenures[0];
+}
 
 describe.skipIf(missing !== null)(`the lock for controller-runtime${missing === null ? "" : " (needs go)"}`, () => {
   let directory: TemporaryDirectory;
@@ -73,7 +87,7 @@ describe.skipIf(missing !== null)(`the lock for controller-runtime${missing === 
   });
 
   /** Starts a manager in each of two pods, and waits until the leader's task and all controllers run. */
-  async function startPair(env: Readonly<Record<string, string>>, drainTimeout = "60s") {
+  async function startPair(env: Readonly<Record<string, string>>, drainTimeout = "60s", driver = program) {
     const group = await startGroup({ size: 2, env: { TENURE_DRAIN_TIMEOUT: drainTimeout } });
     const journal = join(group.directory, "journal");
     const journals = [journal, ...(env["CONTROLLERS"] === undefined ? [] : [`${journal}-${env["CONTROLLERS"]}`])];
@@ -82,7 +96,7 @@ describe.skipIf(missing !== null)(`the lock for controller-runtime${missing === 
     await group.untilFormed();
     const pods = group.members.map((sidecar) => ({
       sidecar,
-      manager: new Singleton([program], `http://127.0.0.1:${sidecar.ports.api}`, all),
+      manager: new Singleton([driver], `http://127.0.0.1:${sidecar.ports.api}`, all),
     }));
     onTestFinished(() => {
       for (const { manager } of pods) manager.kill("SIGKILL");
@@ -140,18 +154,34 @@ describe.skipIf(missing !== null)(`the lock for controller-runtime${missing === 
   ] as const)("gives the cause $cause after $what", async ({ signal, status, cause }) => {
     const { worker } = await startPair({ ENDING: "1ms" });
     const { manager, sidecar: leader } = await worker(0);
-    // Otherwise the lock would stay in the leader's pod, and move later because that is idle.
-    const contenders = async (): Promise<number> =>
-      (await leader.cluster()).members.filter((each) => each.wantsLeadership === true).length;
-    await expect.poll(contenders).toBe(2);
+    await expect.poll(() => countContenders(leader)).toBe(2);
     manager.kill(signal);
     expect(await manager.exited).toBe(status);
     const { sidecar } = await worker(1);
-    // The successor leads before its claim is committed, and only then appears in the history.
-    const latestTenure = async () =>
-      (JSON.parse((await sidecar.request("GET", "/history")).text) as HistoryResponse).tenures[0];
-    await expect.poll(latestTenure).toMatchObject({ name: sidecar.name, cause });
+    await expect.poll(() => latestTenureOf(sidecar)).toMatchObject({ name: sidecar.name, cause });
   });
+
+  it(
+    `releases the lock after SIGTERM under client-go ${LATER_CLIENT_GO}`,
+    { timeout: COMPILE_TIMEOUT_MS },
+    async () => {
+      for (const file of ["go.mod", "go.sum"]) copyFileSync(join(MODULE, file), join(directory.path, file));
+      const [modFile, driver] = [`-modfile=${join(directory.path, "go.mod")}`, join(directory.path, "later-driver")];
+      const options = { cwd: MODULE, env: { ...process.env, CGO_ENABLED: "0" }, encoding: "utf8" } as const;
+      execFileSync("go", ["get", modFile, `k8s.io/client-go@${LATER_CLIENT_GO}`], options);
+      execFileSync("go", ["build", modFile, "-mod=mod", "-trimpath", "-o", driver, "./internal/driver"], options);
+      expect(execFileSync("go", ["version", "-m", driver], options)).toContain(`k8s.io/client-go\t${LATER_CLIENT_GO}`);
+
+      // This manager uses Configure, so only client-go releases its lock.
+      const { worker } = await startPair({}, "60s", driver);
+      const { manager, sidecar: leader } = await worker(0);
+      await expect.poll(() => countContenders(leader)).toBe(2);
+      manager.kill("SIGTERM");
+      expect(await manager.exited).toBe(0);
+      const { sidecar } = await worker(1);
+      await expect.poll(() => latestTenureOf(sidecar)).toMatchObject({ name: sidecar.name, cause: "resign" });
+    },
+  );
 
   it("does not treat the crash of a sidecar as a handover", async () => {
     const { worker } = await startPair({ ENDING: "1ms" });
