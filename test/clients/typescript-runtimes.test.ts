@@ -71,3 +71,18 @@ it.for(["app.cjs", "app.mjs", "bundle.cjs", "bundle.mjs"])(
     expect(stdout).toBe("true\ntrue\nfailed\ntrue false\nfalse\n1\n");
   },
 );
+
+it("has declarations that compile under the compiler's defaults", async () => {
+  const program = `import { elect, tryRun, watchLeader } from "tenure-client";
+    import { FakeSidecar } from "tenure-client/testing";
+    using sidecar = FakeSidecar.install();
+    using watch = watchLeader();
+    await using election = elect();
+    await tryRun("report", (hold) => hold.lost.aborted, { due: { epochMilliseconds: 0 } });`;
+  writeFileSync(join(group.directory, "typed.mts"), program);
+  const tsc = join(ROOT, "node_modules", ".bin", "tsc");
+  const { stdout } = await run(tsc, ["--noEmit", "typed.mts"], { cwd: group.directory }).catch(
+    (error: unknown) => error as { readonly stdout: string },
+  );
+  expect(stdout).toBe("");
+});

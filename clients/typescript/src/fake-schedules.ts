@@ -3,7 +3,7 @@ import * as timers from "node:timers";
 import { TenureError } from "./errors.ts";
 import type { FakeJobs } from "./fake-jobs.ts";
 import type { PlannedRun, ScheduleSpec } from "./transport.ts";
-import { invalidArgument } from "./validation.ts";
+import { type DueTime, epochMsOf } from "./validation.ts";
 import { onAbort } from "./waiting.ts";
 
 /** How long a test waits for an application that is still starting to call `schedule`. */
@@ -37,10 +37,8 @@ export class FakeSchedules {
     await schedule.idle;
   }
 
-  async run(name: string, due: Date | number | undefined): Promise<void> {
-    const dueAt = new Date(due ?? this.#newDueAt()).getTime();
-    if (!(dueAt >= 0)) throw invalidArgument(`due is ${String(due)}; expected a valid Date, or milliseconds`);
-
+  async run(name: string, due: DueTime | undefined): Promise<void> {
+    const dueAt = epochMsOf(due ?? this.#newDueAt());
     const schedule = await this.#find(name);
     schedule.idle = schedule.idle.then(() => {
       const attemptsLeft = Math.max(0, schedule.spec.attempts - 1 - this.#jobs.countStarts(name, dueAt));
