@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	tenure "example.com/tenure/clients/go"
@@ -206,5 +207,49 @@ func TestSidecarGivesAFailedJobTheDrainTimeout(t *testing.T) {
 
 	if hasRun, err := lock.TryRun(contextFor(t, patience), succeed); !hasRun || err != nil {
 		t.Fatalf("the retry returned %v and %v", hasRun, err)
+	}
+}
+
+func TestInterruptedTryRunFailsIfItsFunctionHasLooked(t *testing.T) {
+	for name, test := range map[string]struct {
+		look  func(context.Context, *tenure.Hold)
+		fails bool
+	}{
+		"a check":           {func(_ context.Context, hold *tenure.Hold) { _ = hold.Err() }, true},
+		"the context's Err": {func(ctx context.Context, _ *tenure.Hold) { _ = ctx.Err() }, true},
+		"Done":              {func(ctx context.Context, _ *tenure.Hold) { <-ctx.Done() }, true},
+		"a derived context": {func(ctx context.Context, _ *tenure.Hold) {
+			derived, cancel := context.WithCancel(ctx)
+			defer cancel()
+			<-derived.Done()
+		}, true},
+		"only the token": {func(_ context.Context, hold *tenure.Hold) { _ = hold.Token() }, false},
+	} {
+		for _, isCancelled := range []bool{false, true} {
+			t.Run(fmt.Sprintf("%s, cancelled: %t", name, isCancelled), func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					sidecar := tenuretest.New(t)
+					ctx, cancel := context.WithCancel(context.Background())
+					defer cancel()
+
+					lock := tenure.Lock{Name: "a"}
+					hasRun, err := lock.TryRun(ctx, func(ctx context.Context, hold *tenure.Hold) error {
+						if isCancelled {
+							cancel()
+						} else {
+							sidecar.Drain("a")
+						}
+						synctest.Wait()
+						test.look(ctx, hold)
+						return nil
+					})
+
+					isLost, isCancellation := errors.Is(err, tenure.ErrLost), errors.Is(err, context.Canceled)
+					if !hasRun || (err != nil) != test.fails || isLost != test.fails || isCancellation != (test.fails && isCancelled) {
+						t.Errorf("TryRun returned %t and %v", hasRun, err)
+					}
+				})
+			})
+		}
 	}
 }
