@@ -24,7 +24,7 @@ func ExampleRun() {
 			case <-time.After(time.Second):
 			}
 		}
-		return nil
+		return ctx.Err()
 	})
 	if err != nil {
 		log.Fatal(err)

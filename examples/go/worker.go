@@ -38,7 +38,7 @@ func work(ctx context.Context, hold *tenure.Hold) error {
 		}
 		pause(ctx)
 	}
-	return nil
+	return ctx.Err()
 }
 
 // [/readme]

@@ -45,10 +45,11 @@ const FIELD_APPLIES: Readonly<Record<string, (event: DriverEvent) => boolean>> =
 /** Returns what is wrong with an event that matches its line, or null. */
 type EventCheck = (event: DriverEvent) => string | null;
 
-/** Executes a `seen`, `seenOneOf`, `logs` or `quiet` line. */
+/** Executes a `seen`, `seenOneOf`, `logs`, `neverLogs` or `quiet` line. */
 export async function expectOutput(driver: Driver, line: Line, check: EventCheck): Promise<void> {
   if (line.quiet !== undefined) await expectQuiet(driver, line.quiet);
   else if (line.logs !== undefined) await expectLog(driver, line.logs, line);
+  else if (line.neverLogs !== undefined) expectNoLog(driver, line.neverLogs);
   else if (line.seenOneOf !== undefined) await expectEvent(driver, line.seenOneOf, line, check);
   else if (line.seen === undefined) throw new Error("the line has no action");
   else {
@@ -70,6 +71,10 @@ async function expectLog(driver: Driver, text: string, { once = false, count: mi
   while (count() < minimum && performance.now() < endMs) await delay(10);
   if (count() === 0) throw new Error("the text was not logged");
   if (count() < minimum || (once && count() > 1)) throw new Error(`the text was logged ${count()} times`);
+}
+
+function expectNoLog(driver: Driver, text: string): void {
+  if (driver.stderr.includes(text)) throw new Error("the text was logged");
 }
 
 /** Consumes an event of one of these kinds, and returns its kind. */

@@ -87,6 +87,7 @@ def schedule_options(command: Command) -> dict[str, Any]:
         "time_zone": command.get("timeZone", "UTC"),
         "attempts": command.get("attempts", 1),
         "max_delay": seconds(command, "maxDelayMs"),
+        "stop_time": seconds(command, "stopMs"),
     }
 
 

@@ -117,7 +117,8 @@ async function work(hold: Hold): Promise<void> {
 async function executeCommands(hold: Hold): Promise<void> {
   for (;;) {
     const { program, atLeastMs } = await receiveForLock(hold.name);
-    if (program === "returns") return;
+    // As in the other drivers, the function has made a check when it returns.
+    if (program === "returns") return void hold.lost.aborted;
     if (program === "fails") throw BODY_ERROR;
     if (program === "measures") await measure(hold);
     else if (program === "reports a failure") (hold as LeaderHold).fail(new Error("the consumer has died"));
@@ -210,9 +211,10 @@ async function keepSchedule({
   timeZone,
   attempts,
   maxDelayMs,
+  stopMs,
 }: Command): Promise<void> {
   activeSchedules += 1;
-  const ended = schedule(lock, cron, bodyOf(call), { timeZone, attempts, maxDelayMs });
+  const ended = schedule(lock, cron, bodyOf(call), { timeZone, attempts, maxDelayMs, stopMs });
   report(await ended.then(() => "ended", classify), { call });
   activeSchedules -= 1;
   if (activeSchedules === 0) input.close();

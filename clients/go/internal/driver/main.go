@@ -42,6 +42,7 @@ type order struct {
 	TimeZone     string
 	Attempts     int
 	MaxDelayMs   int64
+	IgnoresLoss  bool
 }
 
 // orders has a channel for the function of each lock, by its name.
@@ -115,6 +116,8 @@ func run(ctx context.Context, how order) bool {
 		case errors.Is(err, tenure.ErrUnknown):
 			os.Stderr.WriteString(err.Error() + "\n")
 			say(`{"seen":"unknown"}`)
+		case errors.Is(err, tenure.ErrLost):
+			say(`{"seen":"lock lost"}`)
 		case err != nil:
 			fmt.Fprintln(os.Stderr, err)
 			say(`{"seen":"failed"}`)

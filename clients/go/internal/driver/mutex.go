@@ -28,10 +28,12 @@ type mutexCall struct {
 	result chan error
 	// checks receives a value for each check that the body makes.
 	checks chan struct{}
+	// ignoresLoss keeps the body from using its context.
+	ignoresLoss bool
 }
 
 func newCall(cancel context.CancelFunc) mutexCall {
-	return mutexCall{cancel, make(chan error, 1), make(chan struct{})}
+	return mutexCall{cancel: cancel, result: make(chan error, 1), checks: make(chan struct{})}
 }
 
 // background executes the commands for mutexes and elections, which do not end the driver.
@@ -66,6 +68,7 @@ func (b *background) execute(command order) bool {
 	case program == "schedules":
 		ctx, cancel := context.WithCancel(context.Background())
 		call = newCall(cancel)
+		call.ignoresLoss = command.IgnoresLoss
 		b.calls[label] = call
 		lock.Keep, lock.Period = milliseconds(command.KeepMs), milliseconds(command.PeriodMs)
 		if lock.RetryFailed = command.RetryFailed; command.DueAt != 0 {
@@ -189,7 +192,11 @@ func (c mutexCall) body(hold *tenure.Hold, label string, due time.Time) error {
 	}
 	emit(held)
 
-	for lost := hold.Context().Done(); ; {
+	var lost <-chan struct{}
+	if !c.ignoresLoss {
+		lost = hold.Context().Done()
+	}
+	for {
 		select {
 		case <-lost:
 			lost = nil

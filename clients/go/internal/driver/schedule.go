@@ -18,7 +18,7 @@ var activeSchedules atomic.Int32
 func (b *background) keepSchedule(ctx context.Context, command order) {
 	label, call := cmp.Or(command.Call, "a"), newCall(func() {})
 	b.calls[label] = call
-	lock := tenure.Lock{Name: command.Lock, MaxHold: milliseconds(command.MaxHoldMs)}
+	lock := tenure.Lock{Name: command.Lock, MaxHold: milliseconds(command.MaxHoldMs), StopTime: milliseconds(command.StopMs)}
 	schedule := tenure.Schedule{
 		Cron: command.Cron, TimeZone: command.TimeZone,
 		Attempts: command.Attempts, MaxDelay: milliseconds(command.MaxDelayMs),
