@@ -15,6 +15,15 @@ const SCHEDULE = ["--lock", "report", "--schedule", "30 2 * * *"];
 /** The program runs until the test writes its exit status to a file. It exits with 0 on a stop signal. */
 const AWAIT_STATUS = `trap "echo signalled; exit 0" TERM INT; echo up
   until [ -s "$FILE" ]; do sleep 0.05; done; exit $(cat "$FILE")`;
+/** The tests may run in a terminal, whose signals tenure-run treats differently. */
+const WITHOUT_TERMINAL = [
+  "python3",
+  "-c",
+  `import fcntl, os, sys, termios
+try: fcntl.ioctl(os.open("/dev/tty", os.O_RDWR), termios.TIOCNOTTY)
+except OSError: pass
+os.execv(sys.argv[1], sys.argv[1:])`,
+];
 
 interface Fixture {
   readonly sidecar: FakeSidecar;
@@ -85,6 +94,40 @@ describe.skipIf(NEEDS !== "")(`tenure-run --schedule${NEEDS}`, { timeout: HANG_T
     expect(await run.exited).toBe(status);
     await expectOutcomes(outcome);
     expect(run.output).not.toContain("signalled");
+  });
+
+  it.each(["SIGQUIT", "SIGWINCH"] as const)(
+    "lets a run finish after %s, which an image may stop with",
+    async (signal) => {
+      const { file, start, plan, expectOutcomes } = await setUp();
+      const run = start(`trap "echo signalled" QUIT WINCH; ${AWAIT_STATUS}`, [], WITHOUT_TERMINAL);
+      plan(DUE);
+      await waitForOutput(run, "up\n");
+      run.kill(signal);
+      await waitForOutput(run, "has finished its run");
+
+      writeFileSync(file, "0");
+      expect(await run.exited).toBe(0);
+      await expectOutcomes("succeeded");
+      expect(run.output).not.toContain("signalled");
+    },
+  );
+
+  it.each([
+    { signal: "SIGUSR1", options: [] },
+    { signal: "SIGWINCH", options: ["--stop-signal", "SIGTERM"] },
+  ] as const)("forwards $signal with the options $options, and continues", async ({ signal, options }) => {
+    const { file, start, plan, expectOutcomes } = await setUp();
+    const run = start(`trap "echo forwarded" USR1 WINCH; ${AWAIT_STATUS}`, options, WITHOUT_TERMINAL);
+    plan(DUE);
+    await waitForOutput(run, "up\n");
+    run.kill(signal);
+    await waitForOutput(run, "forwarded\n");
+
+    writeFileSync(file, "0");
+    await expectOutcomes("succeeded");
+    plan(DUE + 60);
+    await expectOutcomes("succeeded", "succeeded");
   });
 
   it("withdraws a request that SIGTERM overtakes, so that another pod runs the occurrence", async () => {

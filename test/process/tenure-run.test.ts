@@ -107,6 +107,12 @@ describe.skipIf(NEEDS !== "")(`tenure-run${NEEDS}`, () => {
       expect(singleton.output).toContain("the program read hello");
     });
 
+    it("passes TENURE_GODEBUG to the program as its only GODEBUG", async () => {
+      const singleton = run(["env"], { GODEBUG: "", TENURE_GODEBUG: "tlsrsakex=1" });
+      expect(await singleton.exited).toBe(0);
+      expect(singleton.output.match(/^GODEBUG=.*/gmu)).toEqual(["GODEBUG=tlsrsakex=1"]);
+    });
+
     it("explains why a program that daemonizes is killed", async () => {
       const singleton = run(["sh", "-c", "setsid sleep 1000 &"]);
       expect(await singleton.exited).toBe(0);
