@@ -1,7 +1,7 @@
 /** `GET /schedule` of the fake sidecar. A scenario supplies the plans, so nothing here reads the expression. */
 import { isLockName } from "../../src/base/lock-name.ts";
 import { NO_ROUTE, type Reply } from "./fake-leader.ts";
-import { ERRORS, type FakeState } from "./fake-state.ts";
+import { ERRORS, type FakeState, LEASE_MS } from "./fake-state.ts";
 import { check } from "./session-messages.ts";
 
 const PARAMETERS = new Set(["name", "cron", "timeZone", "attempts", "maxDelayMs", "cursor"]);
@@ -28,7 +28,7 @@ export class FakeSchedule {
 
     // A client must encode the cursor, and ignore unknown fields.
     this.#cursors.push(`${this.#cursors.length}+&=`);
-    const body = { cursor: this.#cursors.at(-1), waitMs: WAIT_MS, futureField: {}, ...this.plan };
+    const body = { cursor: this.#cursors.at(-1), waitMs: WAIT_MS, leaseMs: LEASE_MS, futureField: {}, ...this.plan };
     this.plan = null;
     return [200, body];
   }

@@ -201,6 +201,23 @@ describe.skipIf(NEEDS !== "")(`tenure-run --schedule${NEEDS}`, { timeout: HANG_T
     expect(await startTenureRun(sidecar.url, [...SCHEDULE, "--attempts=3", "--", "/missing"]).exited).toBe(127);
   });
 
+  it("fails before the first due time if its stop time is too long", async () => {
+    const { start } = await setUp();
+    const run = start("true", ["--stop-time", "1s"]);
+    expect(await run.exited).toBe(125);
+    expect(run.output).toContain("--stop-time");
+  });
+
+  it("logs that the sidecar has reached its limit on schedules, and keeps waiting", async () => {
+    const { sidecar, start, plan, expectOutcomes } = await setUp();
+    sidecar.reject("too_many_schedules", true);
+    const run = start("true");
+    plan(DUE);
+    await waitForOutput(run, "the limit of 8192 schedules is reached");
+    await expectOutcomes("succeeded");
+    expect(run.output).not.toContain("unreachable");
+  });
+
   it("fails at an address without the lock API", async () => {
     const { sidecar, start } = await setUp();
     sidecar.play("lacks the lock API");

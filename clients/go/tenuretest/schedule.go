@@ -45,8 +45,13 @@ func (l *lockTable) occurrencesOf(name string) chan *backend.PlannedRun {
 	return l.occurrences[name]
 }
 
-// Plan waits for RunSchedule.
+// Plan states the lease at once, and then waits for RunSchedule.
 func (l *lockTable) Plan(ctx context.Context, query backend.ScheduleQuery) (backend.Plan, error) {
+	plan := backend.Plan{Cursor: "started", Lease: grantDuration}
+	if query.Cursor == "" {
+		return plan, nil
+	}
+
 	select {
 	case <-ctx.Done():
 		return backend.Plan{}, ctx.Err()
@@ -59,6 +64,7 @@ func (l *lockTable) Plan(ctx context.Context, query backend.ScheduleQuery) (back
 		}
 		run.DueAt = run.DueAt.Truncate(time.Millisecond).UTC()
 		run.AttemptsLeft = max(0, query.Attempts-1-len(record.runsOf(run.DueAt)))
-		return backend.Plan{Run: run}, nil
+		plan.Run = run
+		return plan, nil
 	}
 }

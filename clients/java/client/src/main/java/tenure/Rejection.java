@@ -5,7 +5,6 @@ import java.io.IOException;
 /** An error response from a sidecar that is reachable. The message is the sidecar's explanation. */
 final class Rejection extends IOException {
     static final String TOO_MANY_WAITERS = "too_many_waiters";
-    static final String TOO_MANY_LOCKS = "too_many_locks";
 
     private static final long serialVersionUID = 1;
 
@@ -18,6 +17,6 @@ final class Rejection extends IOException {
 
     /** Whether the code reports a capacity limit, so that a later request may succeed. */
     static boolean isLimit(String code) {
-        return TOO_MANY_WAITERS.equals(code) || TOO_MANY_LOCKS.equals(code);
+        return code != null && code.startsWith("too_many_");
     }
 }

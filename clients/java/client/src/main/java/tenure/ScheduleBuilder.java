@@ -57,7 +57,7 @@ public final class ScheduleBuilder {
      * <p>If the sidecar is unreachable, the call returns, and the schedule waits for the sidecar. A later rejection is
      * logged as an error, and ends the schedule.
      *
-     * @throws IllegalArgumentException if the name, the expression or an option is invalid
+     * @throws IllegalArgumentException if the name, the expression or an option is invalid, or the stop time is too long
      * @throws LockUnknownException if the address has no lock API, or the sidecar rejects schedules in this pod
      */
     public Schedule start(Schedule.Work work) {

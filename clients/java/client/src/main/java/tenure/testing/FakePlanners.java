@@ -72,7 +72,7 @@ final class FakePlanners {
                 FakePlanners.this.notifyAll();
                 while (!isClosed && index >= requested.size()) FakePlanners.this.wait();
                 if (isClosed) throw new IllegalStateException("tenure: the FakeSidecar was closed");
-                return new Plan(index < 0 ? null : requested.get(index), 0);
+                return new Plan(index < 0 ? null : requested.get(index), 0, FakeSidecar.LEASE / Clock.MS);
             }
         }
 

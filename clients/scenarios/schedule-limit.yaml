@@ -1,0 +1,11 @@
+# A sidecar at its limit is not unreachable. The client logs the reason, and asks again after a long pause.
+- { lock: report }
+- { rejects: too_many_schedules }
+- { program: keeps a schedule, call: a, cron: "@daily" }
+- { logs: the limit of 8192 schedules is reached, once: true }
+- { quiet: 4000, requests: 0 }
+- { sidecar: accepts requests }
+- { sidecar: holds, token: 7 }
+- { plans: { run: { dueAt: 1767225600000, attemptsLeft: 0 } } }
+- { seen: held, call: a, token: 7 }
+- { neverLogs: "http://127.0.0.1:" }
