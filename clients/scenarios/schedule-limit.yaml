@@ -1,6 +1,6 @@
 # A sidecar at its limit is not unreachable. The client logs the reason, and asks again after a long pause.
 - { lock: report }
-- { rejects: too_many_schedules }
+- { rejects: too_many_jobs }
 - { program: keeps a schedule, call: a, cron: "@daily" }
 - { logs: the limit of 8192 schedules is reached, once: true }
 - { quiet: 4000, requests: 0 }

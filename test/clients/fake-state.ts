@@ -15,7 +15,7 @@ const OTHER_POD = "app-0";
 export const ERRORS = {
   too_many_locks: { status: 503, message: "the limit of 4096 locks is reached" },
   too_many_waiters: { status: 503, message: "the limit of 2048 pending requests is reached" },
-  too_many_schedules: { status: 503, message: "the limit of 8192 schedules is reached" },
+  too_many_jobs: { status: 503, message: "the limit of 8192 schedules is reached" },
   job_unrecorded: { status: 503, message: "the run could not be recorded" },
   job_paused: { status: 409, message: "the job is paused" },
   lock_invalid: { status: 400, message: "this sidecar does not accept the lock name" },

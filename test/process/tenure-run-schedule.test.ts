@@ -210,7 +210,7 @@ describe.skipIf(NEEDS !== "")(`tenure-run --schedule${NEEDS}`, { timeout: HANG_T
 
   it("logs that the sidecar has reached its limit on schedules, and keeps waiting", async () => {
     const { sidecar, start, plan, expectOutcomes } = await setUp();
-    sidecar.reject("too_many_schedules", true);
+    sidecar.reject("too_many_jobs", true);
     const run = start("true");
     plan(DUE);
     await waitForOutput(run, "the limit of 8192 schedules is reached");
@@ -250,5 +250,19 @@ describe.skipIf(NEEDS !== "")(`tenure-run --schedule${NEEDS}`, { timeout: HANG_T
     );
     assertSafety(() => expect(new Set(runs.map(({ occurrence }) => occurrence)).size).toBe(runs.length));
     expect(runs.filter(({ due, start: at }) => Number(due) % 60 !== 0 || Number(at) < Number(due))).toEqual([]);
+  });
+});
+
+describe.skipIf(NEEDS !== "")(`tenure-run --try${NEEDS}`, { timeout: HANG_TIMEOUT_MS }, () => {
+  it.each([
+    { options: [] },
+    { options: ["--attempts=3", `--due=${DUE}`] },
+  ])("fails with the reason if an operator has paused the job, with the options $options", async ({ options }) => {
+    const { sidecar } = await setUp();
+    sidecar.reject("job_paused", false);
+    const run = startTenureRun(sidecar.url, ["--lock", "report", "--try", ...options, "--", "echo", "started"]);
+    expect(await run.exited).toBe(125);
+    expect(run.output).toContain("the job is paused");
+    expect(run.output).not.toContain("started\n");
   });
 });
