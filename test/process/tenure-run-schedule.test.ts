@@ -254,15 +254,15 @@ describe.skipIf(NEEDS !== "")(`tenure-run --schedule${NEEDS}`, { timeout: HANG_T
 });
 
 describe.skipIf(NEEDS !== "")(`tenure-run --try${NEEDS}`, { timeout: HANG_TIMEOUT_MS }, () => {
-  it.each([
-    { options: [] },
-    { options: ["--attempts=3", `--due=${DUE}`] },
-  ])("fails with the reason if an operator has paused the job, with the options $options", async ({ options }) => {
-    const { sidecar } = await setUp();
-    sidecar.reject("job_paused", false);
-    const run = startTenureRun(sidecar.url, ["--lock", "report", "--try", ...options, "--", "echo", "started"]);
-    expect(await run.exited).toBe(125);
-    expect(run.output).toContain("the job is paused");
-    expect(run.output).not.toContain("started\n");
-  });
+  it.each([{ options: [] }, { options: ["--attempts=3", `--due=${DUE}`] }])(
+    "fails with the reason if an operator has paused the job, with the options $options",
+    async ({ options }) => {
+      const { sidecar } = await setUp();
+      sidecar.reject("job_paused", false);
+      const run = startTenureRun(sidecar.url, ["--lock", "report", "--try", ...options, "--", "echo", "started"]);
+      expect(await run.exited).toBe(125);
+      expect(run.output).toContain("the job is paused");
+      expect(run.output).not.toContain("started\n");
+    },
+  );
 });
