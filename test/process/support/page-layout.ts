@@ -13,6 +13,7 @@ export const BROKEN_VALUES = `[...document.querySelectorAll("td, td *")].flatMap
 export const HIDDEN_VALUES = `[...document.querySelectorAll("td")].filter((cell) => {
   if (["", "-"].includes(cell.textContent)) return false;
   const heading = cell.closest("table").tHead.rows[0].cells[cell.cellIndex];
-  const isLabeled = heading.checkVisibility() || getComputedStyle(cell, "::before").content.includes(heading.textContent);
+  const label = getComputedStyle(cell, "::before").content;
+  const isLabeled = heading.checkVisibility() || label.includes(heading.textContent);
   return !cell.checkVisibility() || (cell.cellIndex > 0 && !isLabeled);
 }).map((cell) => cell.textContent)`;
