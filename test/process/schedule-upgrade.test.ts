@@ -52,7 +52,7 @@ it("a scheduled run is recorded under a leader of either version, and survives a
   expect(group.crashes).toEqual([]);
 });
 
-it("the commands refuse beside a member of the last release, which can take over a disk with a pause", async (context) => {
+it("the commands refuse beside the last release, which can take over a disk with a pause", async (context) => {
   const directory = await createTemporaryDirectory();
   context.onTestFinished(directory.remove);
   const released = await unpackProgram(directory.path);

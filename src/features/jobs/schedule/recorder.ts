@@ -11,7 +11,7 @@ import type { JobOperations } from "../operations.ts";
 import { MAX_WAIT_MS, type Plan } from "./plan.ts";
 import type { Terms } from "./terms.ts";
 
-/** A leader of the previous release records no miss, and a full table has no room for one, so the pod then reports it. */
+/** The pod reports a miss that a leader of the previous release, or one with a full table, has not recorded. */
 const MISS_DELAY_MS = 10_000;
 
 export interface RecorderOptions {

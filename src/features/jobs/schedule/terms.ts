@@ -1,4 +1,4 @@
-/** Decides when a caller writes its expression, zone and attempts into the record, for the pods that do not follow it. */
+/** Decides when a caller writes its expression, zone and attempts into the record, for the other pods to list. */
 import { MAX_SCHEDULE_TEXT } from "../../../base/limits.ts";
 import { isBusy, isPaused } from "../../../core/job-records/steering.ts";
 import type { JobRecord, ScheduleMemory } from "../../../core/job-records/table.ts";
