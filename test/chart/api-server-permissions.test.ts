@@ -62,7 +62,10 @@ interface Rule {
   readonly resourceNames?: readonly string[];
 }
 
-/** What an account may do in a namespace, apart from the reviews of itself that Kubernetes allows every user. */
+/**
+ * What an account may do in a namespace, apart from what Kubernetes allows every account: to review itself and, in
+ * recent versions, to read the cluster's trust bundles.
+ */
 async function permissionsOf(account: string, home: string, namespace = home): Promise<ReadonlySet<string>> {
   const issued = await post(`/api/v1/namespaces/${home}/serviceaccounts/${account}/token`, {});
   const token = String(at(issued, "status", "token"));
@@ -74,7 +77,7 @@ async function permissionsOf(account: string, home: string, namespace = home): P
       .flatMap((resource) => rule.resourceNames?.map((name) => `${resource}/${name}`) ?? resource)
       .flatMap((target) => rule.verbs.map((verb) => `${verb} ${target}`)),
   );
-  return new Set(permissions);
+  return new Set(permissions.filter((permission) => !/^(?:get|list|watch) clustertrustbundles$/u.test(permission)));
 }
 
 /** Returns the pod of a workload as the API server would store it, with any token that admission adds. */
