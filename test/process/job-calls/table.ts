@@ -1,7 +1,7 @@
 /**
  * Specifies a call of `tenure-run --try` from the outside. The results follow from docs/reference/tenure-run.md,
- * docs/guides/scheduled-jobs.md, the exceptions in docs/internals/jobs.md, docs/internals/alerts.md and the runbooks
- * of the two job alerts. Derive a new row from those pages, not from a run.
+ * docs/guides/scheduled-jobs.md, the exceptions in docs/reference/jobs.md and the runbooks of the two job alerts.
+ * Derive a new row from those pages, not from a run.
  */
 
 /** The table has a row for every possible pair of these values. */
