@@ -220,8 +220,7 @@ describe("the dashboard's counters and histograms", () => {
 
 describe("the documented alerts for witnesses", () => {
   const check = (query: string, series: Readonly<Record<string, number>>, expected: readonly string[]): ToolRun => {
-    const page = query === "shared-node" ? "docs/internals/alerts.md" : "docs/operations/monitoring.md";
-    const expr = `group by (cluster, deployment, node) (${recipe(query, page)})`;
+    const expr = `group by (cluster, deployment, node) (${recipe(query, "docs/operations/monitoring.md")})`;
     const test = {
       input_series: Object.entries(series).map(([name, value]) => ({ series: name, values: String(value) })),
       promql_expr_test: [{ expr, eval_time: "0m", exp_samples: expected.map((labels) => ({ labels, value: 1 })) }],
