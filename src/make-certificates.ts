@@ -7,8 +7,9 @@ import { parseArgs } from "node:util";
 import { connectToKubernetes } from "./adapters/kubernetes/api.ts";
 import { ensurePeerSecret, rotatePeerSecret } from "./adapters/kubernetes/peer-secret.ts";
 import { messageOf, TenureError } from "./base/errors.ts";
-import { SECRET_PROPAGATION_MS } from "./base/limits.ts";
 
+/** Time for a changed Secret to reach every pod. A kubelet needs up to two minutes. */
+const SECRET_PROPAGATION_MS = 180_000;
 const USAGE = "make-certificates.js --secret NAME --service SERVICE.NAMESPACE.svc.DOMAIN [--rotate]";
 
 async function main(): Promise<void> {

@@ -1,6 +1,6 @@
 /** Generates docs/reference/metrics.md from the metrics registry in src/adapters/ops. */
 import { fileURLToPath } from "node:url";
-import { MAX_SLEEP_MS } from "../../src/base/limits.ts";
+import { MAX_SLEEP_MS } from "../../src/node/runner.ts";
 import { holderMs, monotonicMs } from "../../src/base/types.ts";
 import type { MetricRow } from "../../src/adapters/ops/metrics.ts";
 import { createAllMetrics } from "../../test/support/all-metrics.ts";

@@ -3,9 +3,11 @@
  * characters are visible and cannot affect the terminal.
  */
 import type { ErrorCode } from "../base/errors.ts";
-import { MAX_QUOTED_VALUE_LENGTH } from "../base/limits.ts";
 import type { ConfigError } from "../config/read-settings.ts";
 import { printable } from "./format.ts";
+
+/** Maximum length of an invalid setting value quoted in an error message; enough to identify it. */
+const MAX_QUOTED_VALUE_LENGTH = 120;
 
 const CODE: ErrorCode = "config_invalid";
 

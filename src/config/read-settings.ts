@@ -1,11 +1,13 @@
 /** Parses the environment into `Settings`, or into a list of all its errors. Never throws, regardless of the input. */
 import { assert } from "../base/assert.ts";
 import { messageOf } from "../base/errors.ts";
-import { DEFAULT_MAX_DRAIN_MS } from "../base/limits.ts";
 import { crossChecks } from "./cross-checks.ts";
 import { FILE_PREFIX } from "./setting-types.ts";
 import { readEnvironment, type Environment } from "./environment.ts";
 import { firstLabel, KEYS, VARIABLES, type Draft, type Key, type Settings, type Variable } from "./variables.ts";
+
+/** How far a holder may extend a drain if no drain timeout is set. It is a pod's default termination grace period. */
+const DEFAULT_MAX_DRAIN_MS = 30_000;
 
 /** One configuration error, described for the operator. */
 export interface ConfigError {

@@ -6,9 +6,11 @@
  */
 import { Resolver } from "node:dns";
 import { BlockList, isIP, isIPv6 } from "node:net";
-import { MAX_NAME_LENGTH, MAX_PATH_BYTES } from "../base/limits.ts";
+import { MAX_NAME_LENGTH } from "../base/limits.ts";
 import type { GroupLeaseLocation } from "../adapters/group-lease-store/open.ts";
 
+/** Maximum length of a directory path: Linux's PATH_MAX minus the terminating NUL. */
+const MAX_PATH_BYTES = 4_095;
 const LABEL = /^[a-z0-9]([-a-z0-9]*[a-z0-9])?$/;
 const MAX_LABEL_LENGTH = 63;
 /** The prefix that marks a group lease location as a path. */

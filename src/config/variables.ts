@@ -24,6 +24,28 @@ import {
   uid,
 } from "./setting-types.ts";
 
+/** Minimum group lease duration. A Lease counts whole seconds, and a write to the API server can take a second. */
+const MIN_GROUP_LEASE_DURATION_MS = 2_000;
+/** Minimum heartbeat interval. Below it, timer and disk latency determine the rate instead of the setting. */
+const MIN_HEARTBEAT_INTERVAL_MS = 10;
+/** How long a drain waits for a silent holder if no drain timeout is set. No pod works during that wait. */
+const DEFAULT_DRAIN_TIMEOUT_MS = 10_000;
+/** Maximum factor by which stalls may stretch the lease. It takes the shortest lease to about 10 s. */
+const MAX_LEASE_STRETCH = 32;
+/** The default timeout of a client that renews continuously, with which a frozen leader is replaced within 5 s. */
+const RENEWAL_TIMEOUT_MS = 4_000;
+/** The range of the delay before a priority takeover. Below a second, one lost heartbeat would outlast the delay. */
+const MIN_TAKEOVER_DELAY_MS = 1_000;
+const MAX_TAKEOVER_DELAY_MS = 3_600_000;
+/** Kubernetes parses a pod deletion cost as a 32-bit integer. */
+const MAX_DELETION_COST = 2 ** 31 - 1;
+/** Maximum length of a Unix socket path: `sun_path` holds 108 bytes including the terminating NUL (unix(7)). */
+const MAX_SOCKET_PATH_BYTES = 107;
+/** A shorter trial could end before `tenure-run` has reported its program. */
+const MIN_TRIAL_DURATION_MS = 1_000;
+/** The default progress deadline of a Deployment, after which Kubernetes reports the rollout as failed. */
+const MAX_TRIAL_DURATION_MS = 600_000;
+
 /** The settings from which defaults are derived. A field is missing if that setting is invalid. */
 interface Sources {
   readonly service?: string;
@@ -108,7 +130,7 @@ export const VARIABLES = {
   }),
   groupLeaseDurationMs: setting<number | null>({
     name: "TENURE_GROUP_LEASE_DURATION",
-    type: duration(limits.MIN_GROUP_LEASE_DURATION_MS, limits.MAX_GROUP_LEASE_DURATION_MS, 1_000),
+    type: duration(MIN_GROUP_LEASE_DURATION_MS, limits.MAX_GROUP_LEASE_DURATION_MS, 1_000),
     default: derived("follows the number of voters: 110s for one or two, 5m for three or more", () => null),
     description:
       "How long new pods wait before they bootstrap a group after all voters have been lost. A longer duration " +
@@ -148,7 +170,7 @@ export const VARIABLES = {
   }),
   leaderDeletionCost: setting<number | null>({
     name: "TENURE_LEADER_DELETION_COST",
-    type: integer(1, limits.MAX_DELETION_COST),
+    type: integer(1, MAX_DELETION_COST),
     default: none,
     description:
       "The pod deletion cost of the leader's pod, with which a Deployment removes that pod last in a scale-down or " +
@@ -171,7 +193,7 @@ export const VARIABLES = {
   }),
   maxLeaseStretch: setting({
     name: "TENURE_MAX_LEASE_STRETCH",
-    type: integer(1, limits.MAX_LEASE_STRETCH),
+    type: integer(1, MAX_LEASE_STRETCH),
     default: text("4"),
     description:
       "The largest factor by which the lease duration grows while the group observes stalls, such as CPU " +
@@ -187,7 +209,7 @@ export const VARIABLES = {
   }),
   heartbeatIntervalMs: setting({
     name: "TENURE_HEARTBEAT_INTERVAL",
-    type: duration(limits.MIN_HEARTBEAT_INTERVAL_MS, limits.MAX_LEASE_DURATION_MS),
+    type: duration(MIN_HEARTBEAT_INTERVAL_MS, limits.MAX_LEASE_DURATION_MS),
     default: derived(
       "a fifth of the lease duration; an eighth from a clock drift of 0.4 on",
       ({ leaseDurationMs, clockDrift }) =>
@@ -222,7 +244,7 @@ export const VARIABLES = {
   }),
   priorityTakeoverDelayMs: setting<number | null>({
     name: "TENURE_PRIORITY_TAKEOVER_DELAY",
-    type: duration(limits.MIN_TAKEOVER_DELAY_MS, limits.MAX_TAKEOVER_DELAY_MS),
+    type: duration(MIN_TAKEOVER_DELAY_MS, MAX_TAKEOVER_DELAY_MS),
     default: none,
     description:
       "If set, the leader hands over to a pod with a higher priority once that pod's application has been requesting " +
@@ -246,7 +268,7 @@ export const VARIABLES = {
   }),
   trialDurationMs: setting({
     name: "TENURE_TRIAL_DURATION",
-    type: duration(limits.MIN_TRIAL_DURATION_MS, limits.MAX_TRIAL_DURATION_MS),
+    type: duration(MIN_TRIAL_DURATION_MS, MAX_TRIAL_DURATION_MS),
     default: text("10s"),
     description: "With TENURE_VERIFY_ROLLOUTS, how long a new revision must lead and be healthy to be proven.",
   }),
@@ -307,7 +329,7 @@ export const VARIABLES = {
       ({ leaseDurationMs, applicationTimeoutMs }, isGiven) =>
         isGiven("applicationTimeoutMs") || applicationTimeoutMs === undefined
           ? applicationTimeoutMs
-          : leaseDurationMs && Math.min(Math.max(limits.RENEWAL_TIMEOUT_MS, 2 * leaseDurationMs), applicationTimeoutMs),
+          : leaseDurationMs && Math.min(Math.max(RENEWAL_TIMEOUT_MS, 2 * leaseDurationMs), applicationTimeoutMs),
     ),
     description:
       "Replaces the application timeout for a leader that has announced that it renews continuously, as the Go and " +
@@ -328,7 +350,7 @@ export const VARIABLES = {
     type: duration(0, limits.MAX_DRAIN_TIMEOUT_MS),
     default: derived(
       "10s; 30s for a holder that keeps extending its deadline, unless the sidecar has received SIGTERM",
-      () => limits.DEFAULT_DRAIN_TIMEOUT_MS,
+      () => DEFAULT_DRAIN_TIMEOUT_MS,
     ),
     description:
       "How long the application has to finish its work in a handover. Its last deadline always remains valid.",
@@ -347,7 +369,7 @@ export const VARIABLES = {
   }),
   httpSocket: setting<string | null>({
     name: "TENURE_HTTP_SOCKET",
-    type: path("the path of a Unix socket", limits.MAX_SOCKET_PATH_BYTES),
+    type: path("the path of a Unix socket", MAX_SOCKET_PATH_BYTES),
     default: none,
     description: "A Unix socket on which the lock API listens in addition to its port.",
   }),

@@ -7,7 +7,6 @@
  * - A step has changed the term or the vote, or has promised a longer unstretched lease. All messages depend on these.
  * - A sync has stalled. The node then falls silent, so that the group replaces it.
  */
-import { MAX_SLEEP_MS } from "../base/limits.ts";
 import { type Member, type MonotonicMs, monotonicMs, type Now } from "../base/types.ts";
 import type { LeaseTiming } from "../core/lease/timing.ts";
 import type { Core } from "../core/raft/core.ts";
@@ -20,6 +19,11 @@ import type { Storage } from "../ports/storage.ts";
 import { HeldMessages, withFreshOrigin } from "./held-messages.ts";
 import { WriteQueue } from "./write-queue.ts";
 
+/**
+ * Maximum interval between a member's timer wakeups, so that a process stall shows up in the timer lag metric. Each
+ * wakeup costs 0.2 ms of CPU, and a stall shorter than this does not endanger the lease.
+ */
+export const MAX_SLEEP_MS = 500;
 /** A sync that takes less than this part of a heartbeat interval is too short to affect any timeout. */
 const SLOW_SYNC_HEARTBEATS = 1 / 20;
 /** A write has stalled after this many lease durations. A leader with such a disk could not change the membership. */

@@ -2,7 +2,7 @@
  * Certificate faults. Certificates are validated only during the handshake, so the pod's connections are reset once it
  * has loaded an invalid certificate.
  */
-import { TLS_RELOAD_INTERVAL_MS } from "../../src/base/limits.ts";
+import { TLS_RELOAD_INTERVAL_MS } from "../../src/adapters/transport/tls-files.ts";
 import type { CertificateKind } from "./certificates.ts";
 import type { Pod } from "./pod.ts";
 import { type Executors, type Injection, type FaultContext } from "./executor.ts";

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { parse, stringify } from "yaml";
 import { ERRORS } from "../../src/base/errors.ts";
-import { MAX_METRIC_PEERS } from "../../src/base/limits.ts";
+import { MAX_METRIC_PEERS } from "../../src/adapters/ops/event-metrics.ts";
 import { RUN_OUTCOMES } from "../../src/core/job-records/table.ts";
 import { LISTED_OUTCOMES, JOB_REQUEST_OUTCOMES } from "../../src/features/jobs/api.ts";
 import { ELECTION_OUTCOMES } from "../../src/ports/observer.ts";

@@ -2,7 +2,8 @@
 import { once } from "node:events";
 import { connect } from "node:net";
 import { describe, expect, it } from "vitest";
-import { MAX_SESSION_MESSAGE_BYTES, MAX_SESSION_MESSAGES_PER_TURN } from "../../src/base/limits.ts";
+import { MAX_SESSION_MESSAGES_PER_TURN } from "../../src/base/limits.ts";
+import { MAX_SESSION_MESSAGE_BYTES } from "../../src/features/locks/session/input.ts";
 import { eventually, json, openRawConnection } from "../support/http.ts";
 import { startApiFixture } from "../support/lock-api.ts";
 import { assertSafety } from "../support/violation.ts";

@@ -1,6 +1,6 @@
 /** Waiting for a change with a long poll or a watch. */
 import { beforeEach, describe, expect, it } from "vitest";
-import { MAX_PIPELINED_REQUESTS } from "../../src/base/limits.ts";
+import { MAX_PIPELINED_REQUESTS } from "../../src/adapters/api/server.ts";
 import { eventually, json, openRawConnection } from "../support/http.ts";
 import { startApiFixture } from "../support/lock-api.ts";
 import { suspendTimers } from "../support/suspend-timers.ts";

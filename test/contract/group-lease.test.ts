@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { vi } from "vitest";
 import { FileGroupLease } from "../../src/adapters/group-lease-store/file.ts";
 import { openKubernetesGroupLease } from "../../src/adapters/group-lease-store/kubernetes.ts";
-import { KUBERNETES_HEDGE_DELAY_MS } from "../../src/base/limits.ts";
+import { KUBERNETES_HEDGE_DELAY_MS } from "../../src/adapters/kubernetes/hedged-request.ts";
 import { startKubernetesServer } from "../support/kubernetes-server.ts";
 import { suspendTimers } from "../support/suspend-timers.ts";
 import { UNREACHABLE, MemoryGroupLease, IMMEDIATE } from "../simulation/engine/ports/memory-group-lease.ts";

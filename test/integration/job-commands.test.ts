@@ -2,7 +2,7 @@
 import { describe, expect, it } from "vitest";
 import { present } from "../../src/base/assert.ts";
 import { TenureError } from "../../src/base/errors.ts";
-import { SCHEDULE_ATTEMPT_TIMEOUT_MS } from "../../src/base/limits.ts";
+import { SCHEDULE_ATTEMPT_TIMEOUT_MS } from "../../src/features/jobs/abandoned-runs.ts";
 import { calendarOf, recordedCalendar } from "../../src/features/jobs/schedule/calendar.ts";
 import { IMMEDIATE, UNREACHABLE } from "../simulation/engine/ports/memory-group-lease.ts";
 import { D } from "../support/timing.ts";

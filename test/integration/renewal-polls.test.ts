@@ -6,7 +6,7 @@ import { describe, expect, it } from "vitest";
 import { handleLeaderPoll } from "../../src/adapters/api/long-poll.ts";
 import { createWaiters } from "../../src/adapters/api/waiters.ts";
 import { present } from "../../src/base/assert.ts";
-import { MAX_WAIT_MS } from "../../src/base/limits.ts";
+import { MAX_WAIT_MS } from "../../src/adapters/api/request.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
 import type { LeaderResponse } from "../../src/ports/application.ts";
 import { NodeWorld } from "../simulation/engine/node-world.ts";

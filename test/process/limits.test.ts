@@ -6,19 +6,18 @@ import { describe, expect, it, onTestFinished } from "vitest";
 import {
   MAX_BODY_BYTES,
   MAX_CLIENT_LENGTH,
-  MAX_HTTP_CONNECTIONS,
-  MAX_HTTP_HEADER_BYTES,
   MAX_LOCK_KEEP_MS,
   MAX_LOCK_NAME_BYTES,
   MAX_LOCK_ROWS,
-  MAX_LOCK_WAITERS,
   MAX_LOCKS,
   MAX_NAME_LENGTH,
-  MAX_PIPELINED_REQUESTS,
   MAX_SHARED_LOCKS,
-  MAX_WAIT_MS,
   MAX_WAITERS,
 } from "../../src/base/limits.ts";
+import { MAX_WAIT_MS } from "../../src/adapters/api/request.ts";
+import { MAX_HTTP_CONNECTIONS, MAX_PIPELINED_REQUESTS } from "../../src/adapters/api/server.ts";
+import { MAX_HTTP_HEADER_BYTES } from "../../src/adapters/net/http-port.ts";
+import { MAX_LOCK_WAITERS } from "../../src/features/locks/routes.ts";
 import type { LockListResponse, ShareResponse } from "../../src/features/locks/api.ts";
 import { sendRequest, json, type RawConnection, openRawConnection } from "../support/http.ts";
 import type { LocalGroup } from "../support/local-group.ts";

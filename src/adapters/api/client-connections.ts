@@ -4,9 +4,14 @@
  */
 import type { IncomingMessage } from "node:http";
 import type { Socket } from "node:net";
-import { MAX_CLIENTS_PER_CONNECTION } from "../../base/limits.ts";
 import type { Application } from "../../ports/application.ts";
 import { parseClient } from "./request.ts";
+
+/**
+ * Client names that one connection keeps connected. A pooled connection may carry a new name with every request, so the
+ * least recently used name counts as disconnected.
+ */
+export const MAX_CLIENTS_PER_CONNECTION = 64;
 
 export interface ClientTracker {
   /** Returns the request's client ID or null, and ties the connection to that client. Throws `query_invalid`. */

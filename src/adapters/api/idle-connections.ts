@@ -2,11 +2,13 @@
  * When the lock API closes an idle connection. An open connection shows that a silent client is still alive, so closing
  * it can move that client's locks while its work continues.
  */
-import { HTTP_KEEP_ALIVE_TIMEOUT_MS, MAX_KEEP_ALIVE_TIMEOUT_MS } from "../../base/limits.ts";
+import { HTTP_KEEP_ALIVE_TIMEOUT_MS } from "../../base/limits.ts";
 import { pickEvictionVictim } from "../net/eviction.ts";
 import type { HttpConnection } from "../net/http-port.ts";
 import { holdersOn, lastClientOf } from "./client-connections.ts";
 
+/** The idle timeout if clients never time out. A timer of Node.js cannot run for 25 days. */
+export const MAX_KEEP_ALIVE_TIMEOUT_MS = 24 * 86_400_000;
 /** Connection pools close a connection a few seconds before the announced time. */
 const POOL_MARGIN_MS = 5_000;
 /** The newest connections may not have had the time to send a request. */

@@ -9,12 +9,16 @@
  */
 import type { ServerResponse } from "node:http";
 import { ERRORS, TenureError } from "../../base/errors.ts";
-import { WAITER_NOTIFY_DELAY_MS } from "../../base/limits.ts";
 import type { Application, LeaderResponse, PollTerms } from "../../ports/application.ts";
 import { sendError, sendJson, sendLeader } from "./reply.ts";
 import type { LongPollQuery } from "./request.ts";
 import type { Waiters } from "./waiters.ts";
 
+/**
+ * Minimum time after its request before a waiter is notified of a different holder. Otherwise every waiter in a long
+ * queue would poll again each time the lock changes holder.
+ */
+export const WAITER_NOTIFY_DELAY_MS = 1_000;
 /**
  * A renewal ends a poll only if it adds this fraction of the lease. Renewals can come in bursts, and while the lease is
  * stretched, the deadline of a client without `stretch` moves with the clock.

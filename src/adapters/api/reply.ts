@@ -5,10 +5,12 @@ import type { ServerResponse } from "node:http";
 import { dirname, join } from "node:path";
 import { AssertionError } from "../../base/assert.ts";
 import { type ErrorCode, ERRORS, messageOf, TenureError } from "../../base/errors.ts";
-import { LISTING_SEND_MS } from "../../base/limits.ts";
 import { Turnstile } from "../../base/turnstile.ts";
 import type { LeaderResponse } from "../../ports/application.ts";
 import type { OnFault } from "../net/http-port.ts";
+
+/** How long a client that is slow to read a listing delays the next one. */
+const LISTING_SEND_MS = 250;
 
 /**
  * Responds to an error thrown by a handler. An error whose code has an HTTP status is sent as it is; any other error is

@@ -8,8 +8,12 @@
 import type { IncomingMessage } from "node:http";
 import { durationMsOf } from "../../base/duration.ts";
 import { TenureError } from "../../base/errors.ts";
-import { DEFAULT_WAIT_MS, MAX_CLIENT_LENGTH, MAX_WAIT_MS } from "../../base/limits.ts";
+import { MAX_CLIENT_LENGTH } from "../../base/limits.ts";
 import type { PollTerms } from "../../ports/application.ts";
+
+/** Maximum and default value of the `wait` parameter of a long poll. */
+export const MAX_WAIT_MS = 300_000;
+const DEFAULT_WAIT_MS = 30_000;
 
 export interface LongPollQuery {
   /** The change index that the client last saw. */

@@ -9,11 +9,16 @@
  */
 import { closeSync, openSync, readSync } from "node:fs";
 import { TenureError } from "../../base/errors.ts";
-import { TIMER_LAG_WINDOW_MS } from "../../base/limits.ts";
 import { type MonotonicMs, monotonicMs, type Now } from "../../base/types.ts";
 import type { Clock } from "../../ports/clock.ts";
 import { EPOCH_2025_MS } from "../../ports/wall-clock.ts";
 import { HolderClock } from "./holder-clock.ts";
+
+/**
+ * How long an event loop delay remains visible in the metrics. It must not be lost to a scrape that timed out because
+ * of that same delay, or be consumed by a different scraper.
+ */
+export const TIMER_LAG_WINDOW_MS = 120_000;
 
 /** A sliding window of how late timers have fired. */
 export class TimerLag {

@@ -5,7 +5,10 @@
  */
 import { promises as dns, type SrvRecord } from "node:dns";
 import { TenureError, messageOf, systemCodeOf } from "../../base/errors.ts";
-import { DNS_TIMEOUT_MS, DNS_ATTEMPTS } from "../../base/limits.ts";
+
+/** Timeout and number of attempts for a DNS query. Both attempts fit within the 2 s target for rediscovering a peer. */
+export const DNS_TIMEOUT_MS = 700;
+export const DNS_ATTEMPTS = 2;
 
 export interface DnsClient {
   /** Returns all SRV records of `name`. */

@@ -4,10 +4,12 @@
  * peer.
  */
 import type { SrvRecord } from "node:dns";
-import { MAX_DNS_QUERIES, MAX_DNS_RECORDS } from "../../base/limits.ts";
+import { MAX_DNS_RECORDS } from "../../base/limits.ts";
 import type { Discovery, PeerAddress } from "../../ports/discovery.ts";
 import { createDnsClient, type DnsClient } from "./dns-client.ts";
 
+/** Maximum concurrent DNS queries. Processing a response of 4,000 addresses blocks the event loop for several ms. */
+const MAX_DNS_QUERIES = 2;
 /** Up to this many SRV targets are always resolved one by one. */
 const MAX_SINGLY_RESOLVED = 16;
 

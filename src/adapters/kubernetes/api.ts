@@ -9,13 +9,16 @@ import * as v from "valibot";
 import { assert } from "../../base/assert.ts";
 import { messageOf, TenureError, type ErrorCode } from "../../base/errors.ts";
 import { parseJson } from "../../base/json.ts";
-import { KUBERNETES_TIMEOUT_MS, MAX_KUBERNETES_RESPONSE_BYTES, MAX_LOG_TEXT_LENGTH } from "../../base/limits.ts";
+import { KUBERNETES_TIMEOUT_MS, MAX_LOG_TEXT_LENGTH } from "../../base/limits.ts";
 import { VERSION } from "../../base/version.ts";
 import { exchange, type HttpResponse } from "../net/exchange.ts";
 import { BackgroundReads, shouldReconnect } from "./background-reads.ts";
 import { ConnectionPool } from "./connection-pool.ts";
 import { isRefusal, sendHedged, type Send } from "./hedged-request.ts";
 import { SERVICE_ACCOUNT_DIRECTORY } from "./pod-files.ts";
+
+/** Maximum response size from the Kubernetes API server. Only single objects of a few KiB are requested. */
+const MAX_KUBERNETES_RESPONSE_BYTES = 1_048_576;
 
 export type { V1Lease, V1LeaseSpec, V1ObjectMeta } from "@kubernetes/client-node";
 

@@ -3,7 +3,9 @@
  * behind the cluster's address, and that server can keep failing while new connections reach a healthy one.
  */
 import { Agent } from "node:https";
-import { KUBERNETES_IDLE_MS } from "../../base/limits.ts";
+
+/** Idle timeout of a connection to the API server; shorter than that of load balancers along the path. */
+const KUBERNETES_IDLE_MS = 30_000;
 
 export class ConnectionPool {
   #agent = createAgent();

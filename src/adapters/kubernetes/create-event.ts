@@ -1,8 +1,10 @@
 /** Creates a Kubernetes Event. Events of one series are limited to one per EVENT_INTERVAL_MS in the whole group. */
 import type { CoreV1Event, V1Lease, V1ObjectReference } from "@kubernetes/client-node";
 import * as v from "valibot";
-import { EVENT_INTERVAL_MS } from "../../base/limits.ts";
 import type { Fields, KubernetesApi, Wire } from "./api.ts";
+
+/** Minimum interval between a group's Kubernetes Events. The API server retains each one for an hour. */
+export const EVENT_INTERVAL_MS = 10_000;
 
 export interface NewEvent extends Required<Pick<CoreV1Event, "reason" | "message">> {
   /** The prefix of the Event's name. */

@@ -5,9 +5,10 @@
  * conditional or idempotent.
  */
 import { setTimeout as delay } from "node:timers/promises";
-import { KUBERNETES_HEDGE_DELAY_MS } from "../../base/limits.ts";
 import type { HttpResponse } from "../net/exchange.ts";
 
+/** Delay before a hedged copy of a request is sent, in case the first was lost. A healthy server responds within ms. */
+export const KUBERNETES_HEDGE_DELAY_MS = 3_000;
 const TOO_MANY_REQUESTS = 429;
 const SERVER_ERROR = 500;
 

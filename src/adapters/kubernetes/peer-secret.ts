@@ -9,9 +9,14 @@ import { X509Certificate } from "node:crypto";
 import type { V1Secret } from "@kubernetes/client-node";
 import * as v from "valibot";
 import { TenureError } from "../../base/errors.ts";
-import { CERTIFICATE_MIN_REMAINING_MS } from "../../base/limits.ts";
 import type { Fields, KubernetesApi } from "./api.ts";
 import { makePeerCertificate } from "./x509.ts";
+
+/**
+ * A stored certificate with less validity left is rotated immediately. It could expire before the next scheduled
+ * renewal, which is up to 184 days away.
+ */
+export const CERTIFICATE_MIN_REMAINING_MS = 200 * 86_400_000;
 
 const Base64 = v.pipe(
   v.string(),

@@ -1,7 +1,8 @@
 /** Reads what the kubelet publishes about this pod in the service account's volume. That needs no API request. */
 import { type FSWatcher, readFileSync, watch } from "node:fs";
-import { POD_LABEL_RELOAD_INTERVAL_MS } from "../../base/limits.ts";
 
+/** A watcher normally reports a change of the pod's labels at once. Sandboxes such as gVisor deliver no such events. */
+export const POD_LABEL_RELOAD_INTERVAL_MS = 15_000;
 export const SERVICE_ACCOUNT_DIRECTORY = "/var/run/secrets/kubernetes.io/serviceaccount";
 
 /** Returns null if the volume is not mounted. */

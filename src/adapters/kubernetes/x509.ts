@@ -5,7 +5,14 @@
 import type { webcrypto } from "node:crypto";
 import "reflect-metadata"; // @peculiar/x509 requires the application to load this polyfill first
 import * as x509 from "@peculiar/x509";
-import { CERTIFICATE_VALIDITY_MS, CLOCK_SKEW_MS } from "../../base/limits.ts";
+
+/**
+ * Validity of the certificates that the chart's Job issues: two years. The Job renews them twice a year, which leaves
+ * time to notice a failed renewal.
+ */
+export const CERTIFICATE_VALIDITY_MS = 730 * 86_400_000;
+/** New certificates are backdated by this much, because the clocks of other nodes may be behind. */
+export const CLOCK_SKEW_MS = 3_600_000;
 
 /** All fields are PEM-encoded. */
 export interface PeerCertificate {

@@ -8,15 +8,18 @@
 import { createServer, type IncomingMessage, type RequestListener, type Server, type ServerOptions } from "node:http";
 import type { ListenOptions, Socket } from "node:net";
 import type { ErrorCode } from "../../base/errors.ts";
-import {
-  HTTP_CLOSE_GRACE_MS,
-  HTTP_PARSE_CHUNK_BYTES,
-  HTTP_REQUEST_TIMEOUT_MS,
-  HTTP_TIMEOUT_CHECK_MS,
-  MAX_HTTP_HEADER_BYTES,
-} from "../../base/limits.ts";
+import { HTTP_CLOSE_GRACE_MS } from "../../base/limits.ts";
 import { addressOf, pickEvictionVictim, type Evictable } from "./eviction.ts";
 import { listen } from "./listen.ts";
+
+/** Bytes parsed at a time on the operations port: at most a dozen minimal requests, or about 0.5 ms of work. */
+const HTTP_PARSE_CHUNK_BYTES = 256;
+/** Time allowed to receive a complete request, including its body. Does not limit the wait for a response. */
+export const HTTP_REQUEST_TIMEOUT_MS = 10_000;
+/** How often the HTTP timeouts are checked, and therefore how far a slow client can exceed them. */
+const HTTP_TIMEOUT_CHECK_MS = 5_000;
+/** Maximum size of the request headers. Legitimate clients send less than a tenth of this. */
+export const MAX_HTTP_HEADER_BYTES = 8_192;
 
 export type OnFault = (code: ErrorCode, where: string, message: string) => void;
 

@@ -3,11 +3,12 @@
  * values except `peer`, which has at most MAX_METRIC_PEERS.
  */
 import { ERRORS } from "../../base/errors.ts";
-import { MAX_METRIC_PEERS } from "../../base/limits.ts";
 import { ELECTION_OUTCOMES, type NodeEvent, type Observer } from "../../ports/observer.ts";
 import type { Counter } from "prom-client";
 import type { MetricFactory } from "./metric-factory.ts";
 
+/** Maximum distinct peer labels between two scrapes: twice the largest group, to allow for pods being replaced. */
+export const MAX_METRIC_PEERS = 100;
 /** Failover takes about one lease duration, 2 s by default. Only tests with tiny leases fall below 10 ms. */
 const FAILOVER_BUCKETS = [0.001, 0.005, 0.01, 0.05, 0.1, 0.25, 0.5, 1, 1.5, 2, 2.5, 3, 4, 5, 10, 30, 60];
 /** A handover takes a few round trips: from half a millisecond within one zone up to a clearly abnormal second. */

@@ -6,8 +6,9 @@ import { write, writeSync } from "node:fs";
 import { setTimeout } from "node:timers/promises";
 import { promisify } from "node:util";
 import { systemCodeOf } from "../../base/errors.ts";
-import { MAX_LOG_BUFFER_BYTES } from "../../base/limits.ts";
 
+/** Maximum log output buffered for a slow stdout reader. Further lines are dropped, because observers never block. */
+export const MAX_LOG_BUFFER_BYTES = 1_048_576;
 /** Lines are batched up to this size, which a pipe accepts whole or not at all, so that an exit does not split one. */
 const ATOMIC_WRITE_BYTES = 4_096;
 /** The delay before a write to a full pipe is retried. */

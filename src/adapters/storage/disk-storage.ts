@@ -13,7 +13,6 @@
  */
 import { assert, present } from "../../base/assert.ts";
 import { messageOf } from "../../base/errors.ts";
-import { WAL_REWRITE_BYTES, WAL_REWRITE_FACTOR } from "../../base/limits.ts";
 import type { StoredRelease } from "../../ports/group-lease.ts";
 import type { Append, Identity, Snapshot, Storage, StorageObserver, StoredState } from "../../ports/storage.ts";
 import { lockDirectory } from "./directory-lock.ts";
@@ -26,6 +25,13 @@ import { INITIAL_HARD_STATE, logStartSchema, assertStorable } from "./schemas.ts
 import { encodeLog, encodeRecord } from "./wal-format.ts";
 import { scanWal } from "./wal-scan.ts";
 
+/**
+ * An append rewrites the WAL if the file would exceed both WAL_REWRITE_BYTES and WAL_REWRITE_FACTOR times its size
+ * after the last rewrite. Only hard states and truncated entries can grow it this far, because a log that commits is
+ * compacted much earlier. The size corresponds to tens of thousands of failed elections, and loads in tens of ms.
+ */
+export const WAL_REWRITE_BYTES = 1_048_576;
+export const WAL_REWRITE_FACTOR = 4;
 export const WAL_FILE = "wal";
 
 export interface DiskStorageOptions {

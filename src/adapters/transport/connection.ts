@@ -6,8 +6,14 @@
  */
 import type { Socket } from "node:net";
 import { TenureError } from "../../base/errors.ts";
-import { MAX_FRAMES_PER_TURN, PEER_CLOSE_TIMEOUT_MS } from "../../base/limits.ts";
+import { PEER_CLOSE_TIMEOUT_MS } from "../../base/limits.ts";
 import { FrameReader } from "./frame.ts";
+
+/**
+ * Frames processed from one chunk before yielding to other connections. A member sends only a few per round, so more
+ * than this indicates a flood.
+ */
+export const MAX_FRAMES_PER_TURN = 256;
 
 export interface ConnectionOwner<Frame> {
   /** Throws a `TenureError` if the body is not a valid frame. */

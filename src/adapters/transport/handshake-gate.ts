@@ -6,8 +6,13 @@
 import type { Socket } from "node:net";
 import { Duplex } from "node:stream";
 import { TenureError } from "../../base/errors.ts";
-import { MAX_TLS_HANDSHAKE_BYTES } from "../../base/limits.ts";
 import type { HandshakeRateLimiter, HandshakeStep } from "./handshake-rate-limiter.ts";
+
+/**
+ * Maximum bytes read before the TLS handshake completes: a 1.6 KB hello, a certificate chain and a signature. Verifying
+ * a forged chain was measured to cost 8 ms of CPU per 1.4 KB.
+ */
+const MAX_TLS_HANDSHAKE_BYTES = 8_192;
 
 type Callback = (error?: Error | null) => void;
 

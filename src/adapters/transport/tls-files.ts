@@ -15,7 +15,14 @@ import type { Duplex } from "node:stream";
 import { connect, createSecureContext, createServer } from "node:tls";
 import type { SecureContext, SecureContextOptions, Server, TLSSocket } from "node:tls";
 import { messageOf, systemCodeOf, TenureError } from "../../base/errors.ts";
-import { MAX_CERTIFICATE_CHAIN_BYTES, PEER_HANDSHAKE_TIMEOUT_MS, TLS_RELOAD_INTERVAL_MS } from "../../base/limits.ts";
+import { PEER_HANDSHAKE_TIMEOUT_MS } from "../../base/limits.ts";
+
+/** Maximum total size of the certificates in tls.crt, so that they fit within MAX_TLS_HANDSHAKE_BYTES. */
+export const MAX_CERTIFICATE_CHAIN_BYTES = 5_632;
+/**
+ * How often the certificate files are checked for changes. The kubelet updates a mounted Secret about once a minute.
+ */
+export const TLS_RELOAD_INTERVAL_MS = 5_000;
 
 /** A validated set of certificates and key. */
 export interface TlsMaterial {

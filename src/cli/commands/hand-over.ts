@@ -1,7 +1,6 @@
 /** The commands `transfer` and `resign`. */
 import { setTimeout as delay } from "node:timers/promises";
 import { TenureError } from "../../base/errors.ts";
-import { SUCCESSOR_WATCH_MS } from "../../base/limits.ts";
 import type { Environment } from "../../config/environment.ts";
 import type { ClusterResponse } from "../../ports/application.ts";
 import { callSidecar } from "../client.ts";
@@ -9,6 +8,8 @@ import { formatJson, printable } from "../format.ts";
 import { type Holder, holderOf } from "../holder.ts";
 import { EXIT, print, withProgress } from "../output.ts";
 
+/** How long the CLI waits for the next holder after a release, in addition to three lease durations. */
+const SUCCESSOR_WATCH_MS = 5_000;
 const POLL_INTERVAL_MS = 50;
 
 export async function handOver(

@@ -5,8 +5,7 @@
  * within its bounds, and a browser would resolve every accepted Host and Origin to this machine.
  */
 import { isLoopbackAuthority, isSameOrigin } from "../../../src/adapters/api/host.ts";
-import { parseLongPoll } from "../../../src/adapters/api/request.ts";
-import { MAX_WAIT_MS } from "../../../src/base/limits.ts";
+import { parseLongPoll, MAX_WAIT_MS } from "../../../src/adapters/api/request.ts";
 import { bytesMutator } from "../engine/bytes.ts";
 import { expectedError, require, type Target } from "../engine/target.ts";
 

@@ -1,8 +1,8 @@
 /** The runner executes the effects of the Raft core under the durability rules of src/core/raft/effect.ts. */
 import { describe, expect, it } from "vitest";
-import { MAX_SLEEP_MS, MAX_INPUT_QUEUE } from "../../../src/base/limits.ts";
+import { MAX_INPUT_QUEUE } from "../../../src/base/limits.ts";
 import { holderMs, logIndex, type MonotonicMs, monotonicMs, type Now, term } from "../../../src/base/types.ts";
-import { CoreRunner } from "../../../src/node/runner.ts";
+import { CoreRunner, MAX_SLEEP_MS } from "../../../src/node/runner.ts";
 import type { Clock } from "../../../src/ports/clock.ts";
 import type { Append } from "../../../src/ports/storage.ts";
 import { Core } from "../../../src/core/raft/core.ts";

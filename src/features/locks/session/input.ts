@@ -5,10 +5,12 @@
  * burst of requests would cost its own process the locks that it holds.
  */
 import { TenureError } from "../../../base/errors.ts";
-import { MAX_SESSION_MESSAGE_BYTES, MAX_SESSION_MESSAGES_PER_TURN } from "../../../base/limits.ts";
+import { MAX_SESSION_MESSAGES_PER_TURN } from "../../../base/limits.ts";
 import type { ClientMessage } from "./api.ts";
 import { parseClientMessage } from "./codec.ts";
 
+/** Maximum length of a client's message in a session. The longest valid one resumes MAX_SHARED_LOCKS partitions. */
+export const MAX_SESSION_MESSAGE_BYTES = 262_144;
 /** The memory that a line takes in addition to its characters. */
 const LINE_OVERHEAD_BYTES = 64;
 

@@ -10,15 +10,14 @@ import type { Duplex } from "node:stream";
 import { rejectCrossOrigin } from "../../../adapters/api/host.ts";
 import { parseClient, pathOf, queryOf } from "../../../adapters/api/request.ts";
 import { TenureError } from "../../../base/errors.ts";
-import {
-  HTTP_CLOSE_GRACE_MS,
-  MAX_SESSION_INPUT_BYTES,
-  MAX_SESSION_MESSAGES_PER_TURN,
-  MAX_SESSION_OUTPUT_BYTES,
-} from "../../../base/limits.ts";
+import { HTTP_CLOSE_GRACE_MS, MAX_SESSION_MESSAGES_PER_TURN } from "../../../base/limits.ts";
 import type { Session, SessionEvent, Sessions } from "./api.ts";
 import { SessionInput } from "./input.ts";
 
+/** The unprocessed input of all sessions together. It fits a burst of requests for the default table. */
+const MAX_SESSION_INPUT_BYTES = 8_388_608;
+/** A session with more unread output is closed. It fits a grant for every request at the default limit. */
+const MAX_SESSION_OUTPUT_BYTES = 16_777_216;
 export const SESSION_PATH = "/session";
 const SESSION_PROTOCOL = "tenure-session";
 

@@ -7,7 +7,7 @@
  */
 import { unreachable } from "../../../base/assert.ts";
 import { TenureError } from "../../../base/errors.ts";
-import { MAX_LOCK_NAME_BYTES, MIN_OBSTACLE_INTERVAL_MS, WAITER_TIMEOUT_MS } from "../../../base/limits.ts";
+import { MAX_LOCK_NAME_BYTES, WAITER_TIMEOUT_MS } from "../../../base/limits.ts";
 import { isLockName } from "../../../base/lock-name.ts";
 import { type MonotonicMs, monotonicMs, type Now } from "../../../base/types.ts";
 import { DeadlineTimer } from "../../../node/timers.ts";
@@ -27,6 +27,8 @@ import { PermitRequest } from "./permit.ts";
 import { SessionShare } from "./share.ts";
 import type { Target } from "./target.ts";
 
+/** A renewal reports the obstacles of all waiters of a session, unless another has done so within this time. */
+export const MIN_OBSTACLE_INTERVAL_MS = 40;
 /** Keeps the reporting of obstacles to about a tenth of the sidecar's time, however many locks are awaited. */
 const OBSTACLE_INTERVAL_PER_WAITER_MS = 0.1;
 

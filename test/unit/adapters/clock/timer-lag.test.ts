@@ -1,8 +1,7 @@
 /** Tests the sliding window of timer lag. */
 import { expect, it } from "vitest";
-import { TIMER_LAG_WINDOW_MS } from "../../../../src/base/limits.ts";
 import { monotonicMs } from "../../../../src/base/types.ts";
-import { TimerLag } from "../../../../src/adapters/clock/system-clock.ts";
+import { TimerLag, TIMER_LAG_WINDOW_MS } from "../../../../src/adapters/clock/system-clock.ts";
 
 it("reports 0 without samples, and for a timer that fired early", () => {
   const lag = new TimerLag();

@@ -1,6 +1,7 @@
 /** Tests DNS discovery against a real DNS server on loopback. */
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { DNS_TIMEOUT_MS, DNS_ATTEMPTS, MAX_DNS_RECORDS } from "../../../../src/base/limits.ts";
+import { MAX_DNS_RECORDS } from "../../../../src/base/limits.ts";
+import { DNS_ATTEMPTS, DNS_TIMEOUT_MS } from "../../../../src/adapters/discovery/dns-client.ts";
 import { createDnsDiscovery } from "../../../../src/adapters/discovery/dns-discovery.ts";
 import type { Discovery } from "../../../../src/ports/discovery.ts";
 import { startDnsServer, type DnsRecord, type DnsServer, type SrvData } from "../../../support/dns-server.ts";

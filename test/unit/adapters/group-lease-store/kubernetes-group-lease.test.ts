@@ -1,7 +1,8 @@
 /** Tests how the group lease maps to a Lease object, and how external changes to that object are handled. */
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { messageOf } from "../../../../src/base/errors.ts";
-import { KUBERNETES_HEDGE_DELAY_MS, MAX_LOG_TEXT_LENGTH } from "../../../../src/base/limits.ts";
+import { MAX_LOG_TEXT_LENGTH } from "../../../../src/base/limits.ts";
+import { KUBERNETES_HEDGE_DELAY_MS } from "../../../../src/adapters/kubernetes/hedged-request.ts";
 import { openKubernetesGroupLease } from "../../../../src/adapters/group-lease-store/kubernetes.ts";
 import type { GroupLeaseStore, GroupRecord } from "../../../../src/ports/group-lease.ts";
 import type { Observer } from "../../../../src/ports/observer.ts";

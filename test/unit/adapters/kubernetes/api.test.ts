@@ -7,7 +7,7 @@ import type { AddressInfo, Socket } from "node:net";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { connectToKubernetes, type KubernetesApi } from "../../../../src/adapters/kubernetes/api.ts";
-import { KUBERNETES_HEDGE_DELAY_MS } from "../../../../src/base/limits.ts";
+import { KUBERNETES_HEDGE_DELAY_MS } from "../../../../src/adapters/kubernetes/hedged-request.ts";
 import { issue, makeCa } from "../../../support/ca.ts";
 import { type KubernetesServer, startKubernetesServer } from "../../../support/kubernetes-server.ts";
 import { createTemporaryDirectory, type TemporaryDirectory } from "../../../support/temporary-directory.ts";

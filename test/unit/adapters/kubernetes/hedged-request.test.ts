@@ -1,7 +1,9 @@
 /** Which response of several attempts settles a hedged request. */
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
-import { KUBERNETES_HEDGE_DELAY_MS as HEDGE_MS } from "../../../../src/base/limits.ts";
-import { sendHedged } from "../../../../src/adapters/kubernetes/hedged-request.ts";
+import {
+  KUBERNETES_HEDGE_DELAY_MS as HEDGE_MS,
+  sendHedged,
+} from "../../../../src/adapters/kubernetes/hedged-request.ts";
 import type { HttpResponse } from "../../../../src/adapters/net/exchange.ts";
 
 beforeEach(() => void vi.useFakeTimers());

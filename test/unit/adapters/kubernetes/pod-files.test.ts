@@ -2,8 +2,7 @@
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { watchPodLabels } from "../../../../src/adapters/kubernetes/pod-files.ts";
-import { POD_LABEL_RELOAD_INTERVAL_MS } from "../../../../src/base/limits.ts";
+import { watchPodLabels, POD_LABEL_RELOAD_INTERVAL_MS } from "../../../../src/adapters/kubernetes/pod-files.ts";
 import { writeEligibleLabel } from "../../../support/label-volume.ts";
 import { createTemporaryDirectory } from "../../../support/temporary-directory.ts";
 import { waitFor } from "../../../support/timeout.ts";

@@ -1,7 +1,7 @@
 /** The set of metrics, and the values that they report. */
 import { describe, expect, it } from "vitest";
 import { ERRORS } from "../../../../src/base/errors.ts";
-import { MAX_METRIC_PEERS } from "../../../../src/base/limits.ts";
+import { MAX_METRIC_PEERS } from "../../../../src/adapters/ops/event-metrics.ts";
 import { fencingToken, term } from "../../../../src/base/types.ts";
 import type { Metrics } from "../../../../src/adapters/ops/metrics.ts";
 import type { NodeEvent } from "../../../../src/ports/observer.ts";

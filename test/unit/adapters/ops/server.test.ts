@@ -5,8 +5,13 @@ import type { Socket } from "node:net";
 import { setTimeout as delay } from "node:timers/promises";
 import { afterEach, describe, expect, it, vi } from "vitest";
 import type { ErrorCode } from "../../../../src/base/errors.ts";
-import { FIRST_PROBE_TIMEOUT_MS, MAX_OPS_CONNECTIONS, OPS_EXCHANGE_TIMEOUT_MS } from "../../../../src/base/limits.ts";
-import { startOpsServer, type OpsServer } from "../../../../src/adapters/ops/server.ts";
+import {
+  startOpsServer,
+  type OpsServer,
+  FIRST_PROBE_TIMEOUT_MS,
+  MAX_OPS_CONNECTIONS,
+  OPS_EXCHANGE_TIMEOUT_MS,
+} from "../../../../src/adapters/ops/server.ts";
 import {
   sendRequest,
   openRawConnection,

@@ -1,17 +1,11 @@
 /** Tests that the WAL stays bounded even if nothing is committed and no snapshot is taken. */
 import { describe, expect, it } from "vitest";
 import { AssertionError } from "../../../../src/base/assert.ts";
-import {
-  MAX_HISTORY,
-  MAX_MEMBERS,
-  MAX_REMOVED,
-  WAL_REWRITE_BYTES,
-  WAL_REWRITE_FACTOR,
-} from "../../../../src/base/limits.ts";
+import { MAX_HISTORY, MAX_MEMBERS, MAX_REMOVED } from "../../../../src/base/limits.ts";
 import { fencingToken, logIndex, memberId, term } from "../../../../src/base/types.ts";
 import type { Snapshot, StoredState } from "../../../../src/ports/storage.ts";
 import type { Entry, Member } from "../../../../src/core/raft/entry.ts";
-import { DiskStorage } from "../../../../src/adapters/storage/disk-storage.ts";
+import { DiskStorage, WAL_REWRITE_BYTES, WAL_REWRITE_FACTOR } from "../../../../src/adapters/storage/disk-storage.ts";
 import { CrashDisk, pickerOf, NOTHING_SURVIVES, type Script } from "../../../support/crash-files.ts";
 import { appendOf, entryOfLength, BOOTSTRAPPED, hardState, snapshotAt } from "../../../support/storage-sequences.ts";
 import { applyCall, statesOf, type StorageCall } from "../../../support/storage-model.ts";

@@ -4,9 +4,9 @@ import {
   MAX_FRAME_BYTES,
   MAX_HANDSHAKE_FRAME_BYTES,
   MAX_PEER_CONNECTIONS,
-  MAX_PEER_PENDING,
   PEER_HANDSHAKE_TIMEOUT_MS,
 } from "../../../../src/base/limits.ts";
+import { MAX_PEER_PENDING } from "../../../../src/adapters/transport/listener.ts";
 import type { PeerTransport } from "../../../../src/adapters/transport/peer-transport.ts";
 import { rawFrame, RawPeer } from "../../../support/raw-peer.ts";
 import {

@@ -1,6 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { MAX_KNOWN_PEERS } from "../../../../src/base/limits.ts";
-import { AddressBook } from "../../../../src/adapters/transport/address-book.ts";
+import { AddressBook, MAX_KNOWN_PEERS } from "../../../../src/adapters/transport/address-book.ts";
 import { peerAt } from "../../../support/transport-recorder.ts";
 
 const at = (end: number) => ({ host: `10.0.0.${end}`, port: 7400 });

@@ -1,10 +1,7 @@
 /** Tests the dialler: the outbound handshake, the backoff, and the choice of addresses. */
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import {
-  PEER_BACKOFF_MIN_MS,
-  PEER_CONNECT_TIMEOUT_MS,
-  PEER_HANDSHAKE_TIMEOUT_MS,
-} from "../../../../src/base/limits.ts";
+import { PEER_BACKOFF_MIN_MS, PEER_HANDSHAKE_TIMEOUT_MS } from "../../../../src/base/limits.ts";
+import { PEER_CONNECT_TIMEOUT_MS } from "../../../../src/adapters/transport/outbound-connection.ts";
 import { deadPort } from "./support/dead-port.ts";
 import { APP_0, at, DiallerFixture, membersAt, WELCOME } from "./support/dialler-fixture.ts";
 import { type RawListener, RawPeer } from "../../../support/raw-peer.ts";

@@ -1,8 +1,11 @@
 import { pbkdf2Sync } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";
 import { describe, expect, it } from "vitest";
-import { PEER_HANDSHAKE_BURST_MS, PEER_HANDSHAKE_SHARE } from "../../../../src/base/limits.ts";
-import { HandshakeRateLimiter } from "../../../../src/adapters/transport/handshake-rate-limiter.ts";
+import {
+  HandshakeRateLimiter,
+  PEER_HANDSHAKE_BURST_MS,
+  PEER_HANDSHAKE_SHARE,
+} from "../../../../src/adapters/transport/handshake-rate-limiter.ts";
 
 const FLOODER = "10.0.0.66";
 const PEER = "10.0.0.1";

@@ -2,7 +2,8 @@
 import type { Socket } from "node:net";
 import { Duplex } from "node:stream";
 import { describe, expect, it } from "vitest";
-import { MAX_FRAMES_PER_TURN, MAX_HANDSHAKE_FRAME_BYTES } from "../../../../src/base/limits.ts";
+import { MAX_HANDSHAKE_FRAME_BYTES } from "../../../../src/base/limits.ts";
+import { MAX_FRAMES_PER_TURN } from "../../../../src/adapters/transport/connection.ts";
 import { InboundConnection } from "../../../../src/adapters/transport/inbound-connection.ts";
 import { rawFrame } from "../../../support/raw-peer.ts";
 import { HELLO, localPeer, peerAt } from "../../../support/transport-recorder.ts";

@@ -5,7 +5,7 @@ import type { ConnectionOptions, TlsOptions } from "node:tls";
 import { TLSSocket } from "node:tls";
 import { afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import type { ErrorCode } from "../../../../src/base/errors.ts";
-import { MAX_PEER_PENDING } from "../../../../src/base/limits.ts";
+import { MAX_PEER_PENDING } from "../../../../src/adapters/transport/listener.ts";
 import { createPeerFaults } from "../../../../src/adapters/ops/peer-faults.ts";
 import type { PeerTransport } from "../../../../src/adapters/transport/peer-transport.ts";
 import { makeCa, type IssueOptions, type TestCa } from "../../../support/ca.ts";
