@@ -1,4 +1,7 @@
 /** The state and services of a `World` that are shared by its machines, ports and fault injectors. */
+import type { GroupRecord } from "../../../src/ports/group-lease.ts";
+import type { NodeEvent } from "../../../src/ports/observer.ts";
+import type { NodeProcess } from "./node-process.ts";
 import type { MemoryGroupLease, RequestTiming } from "./ports/memory-group-lease.ts";
 import type { Scheduler } from "./scheduler.ts";
 import type { pollForRenewal } from "../workloads/renewal-poll.ts";
@@ -12,6 +15,13 @@ import type { RiskyMoment, Swarm, Counters } from "../configuration/swarm.ts";
 import type { Transcript } from "./transcript.ts";
 import type { Spectator } from "./spectator.ts";
 import type { SimulatedTransport } from "./ports/transport-port.ts";
+
+/** Follows what the checks of a schedule need from outside its applications. */
+export interface ScheduleWatcher {
+  onNodeEvent(sidecar: NodeProcess, event: NodeEvent): void;
+  /** Called after an event that has changed the Lease. The record is null if the Lease was deleted. */
+  onGroupLease(record: GroupRecord | null): void;
+}
 
 export interface Environment {
   readonly scheduler: Scheduler;
@@ -39,6 +49,8 @@ export interface Environment {
   isFaultPhase: boolean;
   /** Is set only while a seed runs. The shipped handler needs simulated global timers, and cannot run in a browser. */
   pollForRenewal?: typeof pollForRenewal;
+  /** Is set only in seeds with schedules. */
+  scheduleWatcher?: ScheduleWatcher;
   /** Reports that a sidecar has exited on its own, so that the world schedules a restart. */
   readonly onExit: (machine: Machine) => void;
   /** Reports that a node was elected or became the holder, which may trigger a follow-up fault. */

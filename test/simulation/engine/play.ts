@@ -1,4 +1,4 @@
-/** The phases of one seed. The playground runs them in a browser, so they must not need Node's modules. */
+/** The phases of one seed. */
 import { withSimulatedTimers } from "./api-timers.ts";
 import { pollForRenewal } from "../workloads/renewal-poll.ts";
 import { type LivenessResult, checkLiveness, checkRecovery } from "../invariants/liveness.ts";
@@ -19,6 +19,7 @@ import { checkSlowEpisodes } from "../episodes/slow-episodes.ts";
 import { checkSpread } from "../episodes/spread.ts";
 import { checkTakeovers, schedulePriorityChanges } from "../episodes/takeovers.ts";
 import { isChecked, Violation } from "../invariants/violation.ts";
+import { storedRecord } from "./ports/stored-record.ts";
 import type { World } from "./world.ts";
 
 /** Runs the fault phase and the liveness phase with the seed's lock clients. Throws the first `Violation`. */
@@ -30,6 +31,7 @@ export function play(world: World): LivenessResult {
   const faults = new FaultInjector(env);
   world.faults = faults;
   env.pollForRenewal = pollForRenewal;
+  env.groupLease.stored = storedRecord;
   try {
     return withSimulatedTimers(env, () => {
       clients.start();

@@ -46,6 +46,7 @@ const STEPS: readonly ShrinkStep[] = [
       "residualIneligible",
       "drainTimeoutMs",
       "bootstrapFault",
+      "dueTimeFault",
       "processes",
       "lockClients",
       "shareClients",

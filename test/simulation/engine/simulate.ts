@@ -16,11 +16,12 @@ import { withLocations } from "../episodes/spread.ts";
 import type { Swarm, Counters } from "../configuration/swarm.ts";
 import { Violation } from "../invariants/violation.ts";
 import { injectWitnessFaults } from "../episodes/witness-faults.ts";
+import { withDueTimeFaults } from "../workloads/followed-schedule.ts";
 import { World } from "./world.ts";
 
 /** Selects a second random sequence, so that drawing the scenario does not affect the one that drives the world. */
 const SCENARIO_STREAM = 2 ** 48;
-const LAYERS = [withScenario, withRoles, withDeployment, withMemberBound, withLocations];
+const LAYERS = [withScenario, withRoles, withDeployment, withMemberBound, withLocations, withDueTimeFaults];
 
 export interface Outcome {
   readonly seed: number;

@@ -7,6 +7,7 @@ import { present } from "../../../src/base/assert.ts";
 import { logIndex, type Member, memberId, term } from "../../../src/base/types.ts";
 import { storedPodUid } from "../../../src/node/replica-manager.ts";
 import type { Entry } from "../../../src/core/raft/entry.ts";
+import type { GroupRecord } from "../../../src/ports/group-lease.ts";
 import { MemoryGroupLease } from "./ports/memory-group-lease.ts";
 import { Scheduler } from "./scheduler.ts";
 import { Prng } from "./prng.ts";
@@ -50,6 +51,7 @@ export class World {
   readonly #prng: Prng;
   /** Null where faults come only from a test or from the playground. */
   faults: FaultInjector | null = null;
+  #lastRecord: GroupRecord | null = null;
   #progressCheckedAtMs = 0;
   #failure: { readonly error: unknown } | null = null;
 
@@ -139,7 +141,10 @@ export class World {
   #afterEvent(): void {
     drainMicrotasks();
     const { scheduler } = this;
-    this.checks.onGroupLease(this.env.groupLease.object?.record ?? null);
+    const record = this.env.groupLease.object?.record ?? null;
+    this.checks.onGroupLease(record);
+    if (record !== this.#lastRecord) this.env.scheduleWatcher?.onGroupLease(record);
+    this.#lastRecord = record;
     this.checks.monitoring.afterEvent();
     this.env.spectator.afterEvent();
     if (scheduler.events % BUSY_EVENTS === 0) {

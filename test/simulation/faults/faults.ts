@@ -3,6 +3,8 @@
  * Only faults that the design must survive are injected: for example, a lost disk always means a new incarnation.
  */
 import { unreachable } from "../../../src/base/assert.ts";
+import { namedLockTtlMs } from "../../../src/core/lease/timing.ts";
+import { stretchedLeaseMs } from "./disturbances.ts";
 import { LinkFaults } from "./link-faults.ts";
 import { sharing } from "../engine/locations.ts";
 import type { Machine } from "../engine/machine.ts";
@@ -101,6 +103,24 @@ export class FaultInjector {
         if (this.#inject(fault, this.#burstTarget(fault, machine))) counters[fault] += 1;
       });
     }
+  }
+
+  /**
+   * Loses or splits the group around a due time. The owner of a ticket is cut off just before it, so that it misses the
+   * claim (J18). All pods are lost on either side of it, so that the Lease may lack a run that has started (J19).
+   */
+  beforeDueTime(dueInMs: number): void {
+    const { scheduler, prng, swarm, counters, machines, transcript } = this.#env;
+    // A total loss is the rarer fault, because a group needs a while to publish its tickets again.
+    const isSplit = prng.happens(0.75);
+    const offsetMs = swarm.unitMs * (isSplit ? prng.between(-0.3, 0.03) : prng.between(-0.2, 0.6));
+    const aheadMs = Math.max(...machines.map(({ clock }) => clock.wallErrorMs));
+    scheduler.after(Math.max(0, dueInMs - aheadMs + offsetMs), () => {
+      if (!this.#env.isFaultPhase || !machines.some(({ holds }) => holds)) return;
+      transcript.add(scheduler.nowMs, -1, Number(isSplit), () => `fault ${isSplit ? "quorumLoss" : "totalLoss"}`);
+      if (isSplit) counters.ticketOwnerCutAtDueTime += Number(this.#separateFollower());
+      else counters.groupLostAtDueTime += Number(this.#operators.forceDelete(machines));
+    });
   }
 
   /** Lasts as long as the group lease on average, or twice as long. */
@@ -231,7 +251,7 @@ export class FaultInjector {
    * usually without the access to the API server that they need to revoke the ticket.
    */
   #loseQuorum(): boolean {
-    const { prng, machines, api, swarm, scheduler } = this.#env;
+    const { prng, machines, swarm, scheduler } = this.#env;
     if (scheduler.nowMs < this.#quorumLostUntilMs && prng.happens(0.98)) return false;
     const owners = ticketOwners(this.#env);
     const survivor = prng.pickOrUndefined(owners);
@@ -251,6 +271,22 @@ export class FaultInjector {
       }
       return true;
     }
+    return this.#separate(survivor, undoLater);
+  }
+
+  /** Separates a follower that has a ticket, until its own group has granted named locks without the others' records. */
+  #separateFollower(): boolean {
+    const { prng, swarm } = this.#env;
+    const survivor = prng.pickOrUndefined(ticketOwners(this.#env).filter(({ leads }) => !leads));
+    if (survivor === undefined) return false;
+    const leaseMs = stretchedLeaseMs({ machines: [survivor], swarm });
+    const durationMs = (Math.max(swarm.minPledgeMs, leaseMs) + 2 * namedLockTtlMs(leaseMs)) * prng.between(1, 1.5);
+    return this.#separate(survivor, (undo) => this.#undoAfter(undo, durationMs));
+  }
+
+  #separate(survivor: Machine, undoLater: (undo: () => void) => true): boolean {
+    const { prng, machines, api } = this.#env;
+    const others = machines.filter((machine) => machine !== survivor && machine.running);
     for (const { position } of others.filter(() => prng.happens(0.95))) {
       api.cutOff.add(position);
       undoLater(() => api.cutOff.delete(position));

@@ -9,12 +9,15 @@ import { check } from "./violation.ts";
  * waiters, held messages and a shutdown, two for sessions, three for debouncers, and some that are being replaced.
  */
 const MAX_TIMERS = 16;
+/** A pod watches each miss for 10 s. In that time, each of the two schedules can miss two or three occurrences. */
+const MAX_MISS_TIMERS = 6;
 
 /** Allowance for uncommitted entries, which cannot be compacted. */
 const UNCOMMITTED = 64;
 
 export class BoundChecks {
-  onStep({ machine, clock, mirror, core, limits, operatorRequests }: NodeProcess, { view }: ObservedStep): void {
+  onStep(sidecar: NodeProcess, { view }: ObservedStep): void {
+    const { machine, clock, mirror, core, limits, operatorRequests, jobCommands } = sidecar;
     const voters = view.configuration.voters.length;
     check(voters <= MAX_VOTERS + 1, "bounds", () => `n${machine.position} counts ${voters} voters`);
     const entries = mirror?.length ?? 0;
@@ -25,7 +28,8 @@ export class BoundChecks {
       () => `n${machine.position} has a log of ${entries} entries, of which all but a few are committed`,
     );
     // An operator request has a timer for each member that it is calling.
-    const maxTimers = MAX_TIMERS + operatorRequests * (voters + view.configuration.learners.length + 1);
+    const operatorTimers = operatorRequests * (voters + view.configuration.learners.length + 1) + jobCommands;
+    const maxTimers = MAX_TIMERS + operatorTimers + (sidecar.followsSchedules ? MAX_MISS_TIMERS : 0);
     check(clock.timers <= maxTimers, "bounds", () => `n${machine.position} has ${clock.timers} timers`);
   }
 }

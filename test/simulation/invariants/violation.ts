@@ -61,6 +61,8 @@ export const RULES = [
   "footprint",
   "job once",
   "job liveness",
+  "job report",
+  "job pause",
   "monitoring",
   "assertion",
 ] as const;

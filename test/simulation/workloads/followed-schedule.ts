@@ -1,142 +1,148 @@
 /**
- * Every pod follows one schedule (J16), under its own skewed and stepped wall clock. Within a group, no occurrence has
- * more starts than attempts. Each occurrence that a surviving caller owed must have run, merged or been reported.
+ * Every pod follows two schedules (J16) under its own skewed and stepped wall clock: a mailing with one attempt, and a
+ * report with several. An operator steers both, and faults aim at their due times. schedule-checks.ts has the verdicts.
  */
-import { isRunning } from "../../../src/core/job-records/table.ts";
+import { SCHEDULE_MAX_DELAY_MS } from "../../../src/base/limits.ts";
 import { REPORTED_OUTCOMES } from "../../../src/features/jobs/api.ts";
 import type { Calendar } from "../../../src/features/jobs/schedule/plan.ts";
 import { EPOCH_2025_MS } from "../../../src/ports/wall-clock.ts";
 import type { Swarm } from "../configuration/swarm.ts";
 import { WALL_EPOCH_MS } from "../engine/clocks.ts";
 import type { Machine } from "../engine/machine.ts";
+import type { Prng } from "../engine/prng.ts";
 import type { World } from "../engine/world.ts";
-import { describeNodes } from "../invariants/liveness.ts";
+import { JobCommands } from "../faults/job-commands.ts";
+import { describeNodes, waitUntil } from "../invariants/liveness.ts";
 import { isServed, recoveryMs, responseMs } from "../invariants/lock-service.ts";
+import { ScheduleChecks } from "../invariants/schedule-checks.ts";
 import { check } from "../invariants/violation.ts";
-import { type Answer, type PlannedRun, ScheduleClient } from "./schedule-client.ts";
+import { JobScraper } from "./job-scraper.ts";
+import { ScheduleClient } from "./schedule-client.ts";
 
-const NAME = "followed";
-const ATTEMPTS = 2;
+/** No due time is a whole second, so an extra run never has one of them. The phase is a fraction of the period. */
+const JOBS = [
+  { name: "mailing", attempts: 1, phase: 0 },
+  { name: "report", attempts: 2, phase: 0.5 },
+] as const;
+const DUE_OFFSET_MS = 250;
 const PERIOD_PACES = 3;
 /** A caller waits for one second after a run, and the wall clocks differ by up to two. */
 const MIN_PERIOD_MS = 6_000;
 const MAX_PACE_MS = 60_000;
+/** As with a job that runs every minute, and a scrape every 15 s. */
+const SCRAPES_PER_PERIOD = 4;
 /** The longest that a caller takes to notice the end of the faults: a request for a run, and its next plan. */
 const CATCH_UP_MS = 31_000;
-
-type Span = readonly [from: number, to: number];
+/** An operator's `resume` may have to time out in several pods that a residual fault has cut off. */
+const RESUME_MS = 600_000;
+const START_MS = EPOCH_2025_MS + WALL_EPOCH_MS;
 
 /** The schedule's fixed waits would swamp a run whose leases last for hours. Small tables are left to other jobs. */
 export function hasSchedule({ maxJobs, paceMs }: Swarm): boolean {
   return maxJobs >= 128 && paceMs <= MAX_PACE_MS;
 }
 
-export function calendarEvery(periodMs: number, id = periodMs): Calendar {
-  const next = (afterMs: number): number => (Math.floor(afterMs / periodMs) + 1) * periodMs;
+export function withDueTimeFaults(swarm: Swarm, prng: Prng): Swarm {
+  return hasSchedule(swarm) ? { ...swarm, dueTimeFault: prng.pick([0, 0.3, 0.3, 0.7]) } : swarm;
+}
+
+export function calendarEvery(periodMs: number, id = periodMs, offsetMs = 0): Calendar {
+  const next = (afterMs: number): number => (Math.floor((afterMs - offsetMs) / periodMs) + 1) * periodMs + offsetMs;
   return { id, cron: `every ${periodMs} ms`, timeZone: "UTC", next };
 }
 
 export class FollowedSchedule {
   readonly #world: World;
   readonly #periodMs: number;
-  readonly #calendar: Calendar;
+  readonly #jobs: readonly ScheduleChecks[];
+  readonly #operators: readonly JobCommands[];
+  readonly #scraper: JobScraper;
   #clients: readonly ScheduleClient[] = [];
-  /** The count with which each occurrence has last started, by group and due time. */
-  readonly #counts = new Map<string, number>();
-  readonly #starts: number[] = [];
-  /** The due times that a record has listed, that fell into a run, or that a pod has found to be missed. */
-  readonly #accounted = new Map<string, Span>();
-  /** Each pod's current process owes the occurrences after this time. */
-  readonly #owedAfter = new Map<Machine, number>();
-  /** A caller without the job's record has started a run, and knew nothing of the occurrences up to this time. */
-  #unknownUntil = 0;
 
   constructor(world: World) {
+    const { env, swarm } = world;
+    const periodMs = Math.max(MIN_PERIOD_MS, 1_000 * Math.ceil((PERIOD_PACES * swarm.paceMs) / 1_000));
     this.#world = world;
-    this.#periodMs = Math.max(MIN_PERIOD_MS, Math.ceil(PERIOD_PACES * world.swarm.paceMs));
-    this.#calendar = calendarEvery(this.#periodMs);
+    this.#periodMs = periodMs;
+    this.#jobs = JOBS.map(({ name, attempts, phase }) => {
+      const calendar = calendarEvery(periodMs, periodMs, phase * periodMs + DUE_OFFSET_MS);
+      const maxDelayMs = env.prng.pick([0.75 * periodMs, SCHEDULE_MAX_DELAY_MS]);
+      return new ScheduleChecks(env, name, { calendar, attempts, maxDelayMs });
+    });
+    this.#operators = this.#jobs.map((job) => new JobCommands(env, job, periodMs));
+    this.#scraper = new JobScraper(env, this.#jobs);
   }
 
   start(): void {
     const { env, machines } = this.#world;
-    const schedule = { calendar: this.#calendar, attempts: ATTEMPTS, maxDelayMs: 0.75 * this.#periodMs };
-    const work = () => {
-      if (!env.isFaultPhase) return { workMs: 1, outcome: "succeeded" } as const;
-      return { workMs: this.#periodMs * env.prng.logUniform(0.001, 2), outcome: env.prng.pick(REPORTED_OUTCOMES) };
+    env.scheduleWatcher = {
+      onNodeEvent: (sidecar, event) => this.#scraper.onNodeEvent(sidecar, event),
+      onGroupLease: (record) => this.#jobs.forEach((job) => job.onGroupLease(record)),
     };
-    this.#clients = machines.map(
-      (machine) =>
-        new ScheduleClient(machine, env, {
-          name: NAME,
-          schedule,
-          work,
-          onStart: (run, groupId) => this.#onStart(machine, run, groupId),
-          onAnswer: (answer) => this.#onAnswer(machine, answer),
-        }),
-    );
+    this.#clients = this.#jobs.flatMap((job) => machines.map((machine) => this.#follow(job, machine)));
+    this.#scraper.start(this.#periodMs / SCRAPES_PER_PERIOD);
+    for (const operator of this.#operators) operator.start();
+    for (const job of this.#jobs) this.#announceDueTimes(job, START_MS + this.#periodMs);
   }
 
   /** Once the group is stable, each occurrence starts exactly once, and none of the earlier ones is unaccounted for. */
   checkLiveness(): void {
     const world = this.#world;
-    const { scheduler, machines } = world;
+    const { scheduler, machines, swarm } = world;
     const periodMs = this.#periodMs;
     const served = machines.filter((machine) => isServed(world, machine) && machine.role !== "job");
+    const isResumed = (): boolean => served.length === 0 || this.#operators.every(({ mayBePaused }) => !mayBePaused);
+    const untilMs = scheduler.nowMs + RESUME_MS;
+    waitUntil(world, isResumed, { untilMs, stepMs: swarm.unitMs, rule: "job liveness", missing: "a resumption" });
     world.runUntil(scheduler.nowMs + recoveryMs(world) + CATCH_UP_MS);
 
-    const first = this.#calendar.next(EPOCH_2025_MS + WALL_EPOCH_MS + scheduler.nowMs + periodMs / 2);
+    const stableAt = START_MS + scheduler.nowMs + periodMs / 2;
     const grantMs = 2 * (served.length + 1) * responseMs(world);
-    world.runUntil(first + 2 * periodMs + grantMs - EPOCH_2025_MS - WALL_EPOCH_MS);
+    world.runUntil(stableAt + 3 * periodMs + grantMs - START_MS);
     for (const client of this.#clients) client.stop();
-    if (served.length === 0) return;
+    this.#scraper.stop();
+    delete world.env.scheduleWatcher;
 
-    // In a slow group, an occurrence can wait so long for its lock that the next one overtakes it.
-    for (const dueAt of grantMs < periodMs / 2 ? [first, first + periodMs] : []) {
-      const starts = this.#starts.filter((each) => each === dueAt).length;
-      const detail = (): string => `the occurrence ${dueAt} has started ${starts} times; ${describeNodes(world)}`;
-      check(starts === 1, "job liveness", detail);
-    }
-
-    const owedAfter = Math.min(...served.map((machine) => this.#owedAfter.get(machine) ?? Infinity));
-    const spans = [...this.#accounted.values()];
-    const from = Math.max(owedAfter, this.#unknownUntil);
-    for (let dueAt = this.#calendar.next(from); dueAt <= first; dueAt += periodMs) {
-      const isAccounted = spans.some(([start, end]) => start <= dueAt && dueAt <= end);
-      check(isAccounted, "job liveness", () => `the occurrence ${dueAt} has neither run nor been reported`);
+    for (const job of served.length === 0 ? [] : this.#jobs) {
+      const first = job.schedule.calendar.next(stableAt);
+      // In a slow group, an occurrence can wait so long for its lock that the next one overtakes it.
+      for (const dueAt of grantMs < periodMs / 2 ? [first, first + periodMs] : []) {
+        const starts = job.startsOf(dueAt);
+        const detail = (): string => `"${job.name}" for ${dueAt} has started ${starts} times; ${describeNodes(world)}`;
+        check(starts === 1, "job liveness", detail);
+      }
+      job.checkAccounted(first);
     }
   }
 
-  #onStart({ name }: Machine, { dueAt, attemptsLeft }: PlannedRun, groupId: string | null): void {
-    const key = `${groupId} ${dueAt}`;
-    const before = this.#counts.get(key) ?? ATTEMPTS;
-    const detail = (): string => `the occurrence ${dueAt} starts in ${name} with ${attemptsLeft} left, after ${before}`;
-    check(attemptsLeft < before, "job once", detail);
-
-    this.#counts.set(key, attemptsLeft);
-    this.#starts.push(dueAt);
-    this.#account([dueAt, dueAt]);
-    this.#world.counters[attemptsLeft === ATTEMPTS - 1 ? "scheduleStarted" : "scheduleRetried"] += 1;
+  #follow(job: ScheduleChecks, machine: Machine): ScheduleClient {
+    const { env } = this.#world;
+    const work = () => {
+      if (!env.isFaultPhase) return { workMs: 1, outcome: "succeeded" } as const;
+      const outcome = env.prng.happens(0.4) ? "succeeded" : env.prng.pick(REPORTED_OUTCOMES);
+      return { workMs: this.#periodMs * env.prng.logUniform(0.001, 2), outcome };
+    };
+    let onEnd: ReturnType<ScheduleChecks["onStart"]> | null = null;
+    return new ScheduleClient(machine, env, {
+      name: job.name,
+      schedule: job.schedule,
+      work,
+      onStart: (run, groupId, hasRestarted) => {
+        onEnd = job.onStart(machine, run, groupId, hasRestarted);
+      },
+      onEnd: (outcome) => onEnd?.(outcome),
+    });
   }
 
-  #onAnswer(machine: Machine, { plan, sidecar, record, now, isFirst }: Answer): void {
-    if (isFirst || !sidecar.node.pod.rights.mayWork) this.#owedAfter.set(machine, now);
-    for (const [dueAt] of record?.occurrences ?? []) this.#account([dueAt, dueAt]);
-    if (record !== undefined && record.dueAt !== null && !isRunning(record.state))
-      this.#account([record.dueAt, record.startedAt + (record.durationMs ?? 0)]);
-
-    if (plan.missed !== undefined) {
-      this.#account(plan.missed);
-      this.#world.counters.scheduleMissed += 1;
-    }
-    if (plan.run === undefined) return;
-
-    const { dueAt } = plan.run;
-    check(dueAt <= now, "job once", () => `${machine.name} is to run the occurrence ${dueAt} at ${now}`);
-    if (record?.schedule === undefined)
-      this.#unknownUntil = Math.max(this.#unknownUntil, this.#owedAfter.get(machine) ?? 0);
-  }
-
-  #account(span: Span): void {
-    this.#accounted.set(span.join(), span);
+  /** The mailing has the most to lose, so most faults aim at its due times. */
+  #announceDueTimes(job: ScheduleChecks, afterAt: number): void {
+    const { env, scheduler, swarm } = this.#world;
+    const dueAt = job.schedule.calendar.next(afterAt);
+    const leadMs = this.#periodMs / 2;
+    scheduler.at(dueAt - leadMs - START_MS, () => {
+      if (!env.isFaultPhase) return;
+      if (env.prng.happens(swarm.dueTimeFault / job.schedule.attempts ** 2)) this.#world.faults?.beforeDueTime(leadMs);
+      this.#announceDueTimes(job, dueAt);
+    });
   }
 }

@@ -22,6 +22,8 @@ export interface JobCallOptions extends Omit<JobRun, "run"> {
   /** Called for the first request, and for each repetition over a new connection. */
   readonly onRequest?: () => void;
   readonly onStart?: (groupId: string | null) => void;
+  /** Called when the work ends. A paused pod finishes it only once it has resumed, and a deleted one never does. */
+  readonly onEnd?: (isKilled: boolean) => void;
   /** Called if the call ends without a start. */
   readonly onSkip?: () => void;
 }
@@ -51,6 +53,8 @@ export class JobClient {
   #connection: { readonly sidecar: NodeProcess; readonly session: Session } | null = null;
   /** The messages that a paused sidecar has not read yet. */
   #unread: ClientMessage[] = [];
+  /** Runs once the sidecar has read those messages, or has ended. */
+  readonly #afterRead: (() => void)[] = [];
   #lastId = 0;
   #isRenewing = false;
 
@@ -96,7 +100,7 @@ export class JobClient {
   }
 
   #renewLater(): void {
-    this.#isRenewing = this.#requests.size > 0 || this.#unread.length > 0;
+    this.#isRenewing = this.#requests.size + this.#unread.length + this.#afterRead.length > 0;
     if (!this.#isRenewing) return;
     this.#env.scheduler.after(RENEWAL_MS, () => {
       this.#connect();
@@ -119,9 +123,13 @@ export class JobClient {
 
   #send(message: ClientMessage): void {
     const connection = this.#connection;
-    if (connection === null || connection.sidecar.ended) return void (this.#unread = []);
+    const isOpen = connection !== null && !connection.sidecar.ended;
     this.#unread.push(message);
-    if (!this.machine.paused) connection.session.receive(this.#unread.splice(0));
+    if (isOpen && this.machine.paused) return;
+
+    const messages = this.#unread.splice(0);
+    for (const action of this.#afterRead.splice(0)) action();
+    if (isOpen) connection.session.receive(messages);
   }
 
   #onEvent(sidecar: NodeProcess, event: SessionEvent): void {
@@ -145,10 +153,19 @@ export class JobClient {
     onStart?.(sidecar.node.groupId);
     scheduler.after(workMs, () => {
       checks.namedLocks.onStop(name, token);
+      this.#reportEnd(request);
       if (!this.#requests.delete(id)) return;
       const keep = keepAfterMs !== undefined && { keepMs: keepAfterMs };
       this.#send({ op: "release", id, ...keep, ...(outcome !== undefined && { outcome }) });
     });
+  }
+
+  #reportEnd(request: Request): void {
+    const { onEnd } = request.options;
+    if (onEnd === undefined) return;
+    const isKilled = request.pod !== this.machine.pods;
+    if (isKilled || !this.machine.paused) return onEnd(isKilled);
+    this.#afterRead.push(() => onEnd(request.pod !== this.machine.pods));
   }
 
   #end(id: number, result: string, holder: string | null = null): void {

@@ -1,13 +1,11 @@
 /** The application of one machine that follows a schedule, as the client libraries do. A new pod is a new process. */
 import { TenureError } from "../../../src/base/errors.ts";
-import type { JobRecord } from "../../../src/core/job-records/table.ts";
 import type { ReportedOutcome } from "../../../src/features/jobs/api.ts";
 import type { Cursor, Plan, Schedule } from "../../../src/features/jobs/schedule/plan.ts";
 import { unixMs } from "../../../src/ports/wall-clock.ts";
 import type { Environment } from "../engine/environment.ts";
 import { featuresOf } from "../engine/features.ts";
 import type { Machine } from "../engine/machine.ts";
-import type { NodeProcess } from "../engine/node-process.ts";
 import { JobClient } from "./job-client.ts";
 
 const OUTAGE_WAIT_MS = 1_000;
@@ -15,22 +13,17 @@ const CALL_TIMEOUT_MS = 30_000;
 
 export type PlannedRun = NonNullable<Plan["run"]>;
 
-/** A plan, with the facts that the sidecar had. */
-export interface Answer {
-  readonly plan: Plan;
-  readonly sidecar: NodeProcess;
-  readonly record: JobRecord | undefined;
-  readonly now: number;
-  readonly isFirst: boolean;
-}
+/** A run is killed if its pod is deleted. */
+export type RunEnd = ReportedOutcome | "killed";
 
 export interface ScheduleClientOptions {
   readonly name: string;
   readonly schedule: Schedule;
   /** Decides what a run does if it starts. */
   readonly work: (run: PlannedRun) => { readonly workMs: number; readonly outcome: ReportedOutcome };
-  readonly onStart: (run: PlannedRun, groupId: string | null) => void;
-  readonly onAnswer?: (answer: Answer) => void;
+  /** @param hasRestarted whether the sidecar has restarted since it planned the run */
+  readonly onStart: (run: PlannedRun, groupId: string | null, hasRestarted: boolean) => void;
+  readonly onEnd?: (outcome: RunEnd) => void;
 }
 
 export class ScheduleClient {
@@ -68,14 +61,13 @@ export class ScheduleClient {
       if (answer === null) return this.#askAfter(OUTAGE_WAIT_MS);
 
       this.#cursor = answer.plan.cursor;
-      this.#options.onAnswer?.(answer);
       const { run, waitMs } = answer.plan;
       if (run === undefined) this.#askAfter(waitMs);
       else this.#request(run, answer.now, waitMs);
     });
   }
 
-  #ask(): Answer | null {
+  #ask(): { readonly plan: Plan; readonly now: number } | null {
     const { name, schedule } = this.#options;
     const { sidecar, paused, pods } = this.machine;
     if (sidecar === null || paused) return null;
@@ -83,10 +75,9 @@ export class ScheduleClient {
     this.#pod = pods;
 
     const { jobs } = featuresOf(sidecar.node);
-    const record = jobs.operations.driver?.committed(name);
+    sidecar.followsSchedules = true;
     try {
-      const plan = jobs.plan(name, schedule, this.#cursor);
-      return { plan, sidecar, record, now: unixMs(sidecar.clock), isFirst: this.#cursor === null };
+      return { plan: jobs.plan(name, schedule, this.#cursor), now: unixMs(sidecar.clock) };
     } catch (error) {
       // The call fails in a Job's pod and outside a full group, and the restarted process has no cursor.
       if (!(error instanceof TenureError)) throw error;
@@ -96,8 +87,9 @@ export class ScheduleClient {
   }
 
   #request(run: PlannedRun, calledAt: number, waitMs: number): void {
-    const { name, work, onStart } = this.#options;
+    const { name, work, onStart, onEnd } = this.#options;
     const { workMs, outcome } = work(run);
+    const { sidecar } = this.machine;
     this.#jobs.call({
       ...run,
       lock: name,
@@ -107,9 +99,10 @@ export class ScheduleClient {
       outcome,
       timeoutMs: CALL_TIMEOUT_MS,
       onStart: (groupId) => {
-        onStart(run, groupId);
+        onStart(run, groupId, this.machine.sidecar !== sidecar);
         this.#askAfter(workMs + waitMs);
       },
+      onEnd: (isKilled) => onEnd?.(isKilled ? "killed" : outcome),
       onSkip: () => this.#askAfter(waitMs),
     });
   }

@@ -31,6 +31,8 @@ export class MemoryGroupLease {
   #isForeign = false;
   #writes = 0;
   #installation = 0;
+  /** Returns what a read finds after a store has written this record. */
+  stored: (written: GroupRecord) => GroupRecord = (written) => written;
 
   /** @param after runs `action` after `delayMs`; by default, delays are ignored */
   constructor(after: After = WITHOUT_DELAY) {
@@ -80,7 +82,7 @@ export class MemoryGroupLease {
   }
 
   #write(record: GroupRecord, version: string | null): string | null {
-    return version === (this.#object?.version ?? null) ? this.put(record) : null;
+    return version === (this.#object?.version ?? null) ? this.put(this.stored(record)) : null;
   }
 
   #send<T>({ requestMs, responseMs, timeoutMs }: RequestTiming, apply: () => T): Promise<T> {
