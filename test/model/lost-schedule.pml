@@ -3,8 +3,8 @@
  *
  * Safety: the occurrence starts at most once, and a group that reports it as missed without doubt is right.
  *
- * Group 0 exists from the start. Each later one is founded by the owner of the published ticket, with its own record, or
- * by a new pod after the Lease has expired, with the Lease's copy. The old group keeps running in both cases.
+ * Group 0 exists from the start. Each later one is founded by the owner of the published ticket, with its own record,
+ * or by a new pod after the Lease has expired, with the Lease's copy. The old group keeps running in both cases.
  *
  * Switches:
  *   SKEW        The wall clock of the Lease's writer is this far behind that of the pod that starts the run.
@@ -12,8 +12,8 @@
  *
  * Abstractions:
  * - Raft and the claims within a group are assumed (jobs.pml), and a claim is never withdrawn.
- * - A group starts nothing after its Lease has expired (group-lease.pml). After a recovery with a ticket, it may start a
- *   run until the owner's wait has ended, and the new group starts none before that (recovery-tickets.pml).
+ * - A group starts nothing after its Lease has expired (group-lease.pml). After a recovery with a ticket, it may start
+ *   a run until the owner's wait has ended, and the new group starts none before that (recovery-tickets.pml).
  * - A group has one ticket at a time, whose owner is not the leader. A write of the Lease takes effect at once, but the
  *   leader may learn of a revocation late. The copy in the Lease may be arbitrarily old.
  * - A founder's first write has the copy of its predecessor, without the new doubt.

@@ -4,7 +4,6 @@
  */
 import { unreachable } from "../../../src/base/assert.ts";
 import { namedLockTtlMs } from "../../../src/core/lease/timing.ts";
-import { stretchedLeaseMs } from "./disturbances.ts";
 import { LinkFaults } from "./link-faults.ts";
 import { sharing } from "../engine/locations.ts";
 import type { Machine } from "../engine/machine.ts";
@@ -274,12 +273,14 @@ export class FaultInjector {
     return this.#separate(survivor, undoLater);
   }
 
-  /** Separates a follower that has a ticket, until its own group has granted named locks without the others' records. */
+  /** Separates a follower that has a ticket, until its own group can grant named locks without the others' records. */
   #separateFollower(): boolean {
     const { prng, swarm } = this.#env;
     const survivor = prng.pickOrUndefined(ticketOwners(this.#env).filter(({ leads }) => !leads));
     if (survivor === undefined) return false;
-    const leaseMs = stretchedLeaseMs({ machines: [survivor], swarm });
+    const timings = [survivor.settings, survivor.sidecar?.node.options ?? survivor.settings];
+    const longestMs = Math.max(...timings.map(({ timing }) => timing.leaseDurationMs));
+    const leaseMs = longestMs * Math.max(1, swarm.maxLeaseStretch);
     const durationMs = (Math.max(swarm.minPledgeMs, leaseMs) + 2 * namedLockTtlMs(leaseMs)) * prng.between(1, 1.5);
     return this.#separate(survivor, (undo) => this.#undoAfter(undo, durationMs));
   }

@@ -1,4 +1,4 @@
-/** What a real Lease keeps of a record's jobs and marks. The encoding needs Node's modules, so no browser can use it. */
+/** What a real Lease keeps of a record's jobs and marks. The encoding needs Node's modules, which browsers lack. */
 import {
   decodeJobs,
   decodeMarks,
