@@ -40,7 +40,7 @@ async function setUp(script: string) {
   mkdirSync(directory);
   const options = ["--lock", "report", "--schedule", CRON];
   const job = startTenureRun(urlOf(worker), [...options, "--", "sh", "-c", `cd "${directory}"; ${script}`]);
-  await untilListed(operator);
+  for (const pod of group.members) await untilListed(pod);
 
   const follow = (block: string): Singleton => {
     const command = `"${process.execPath}" "${MAIN}"`;
@@ -80,6 +80,8 @@ describe.skipIf(NEEDS !== "")(`tenure jobs${NEEDS}`, { timeout: HANG_TIMEOUT_MS 
     ] as const) {
       expectError(await tenure(operator, "jobs", ...args), 1, cause);
     }
+
+    expectError(await tenure(operator, "jobs", "run", "report", "--force"), 2, "--force requires --due");
 
     const failed = await tenure(operator, "jobs", "run", "report");
     expectError(failed, 1, "has ended in app-0: failed");
@@ -124,6 +126,24 @@ describe.skipIf(NEEDS !== "")(`tenure jobs${NEEDS}`, { timeout: HANG_TIMEOUT_MS 
     const runs = await Promise.all(["invoices", "refunds"].map((name) => tenure(pod, "jobs", "run", name)));
     expect(runs.map(({ status }) => status)).toEqual([0, 0]);
     assertSafety(() => expect(readFileSync(order, "utf8")).toBe("begin\nend\nbegin\nend\n"));
+  });
+
+  it("treats the program under a job's mutex as the job itself", async () => {
+    const pod = (await startGroup({ size: 1 })).member("app-0");
+    const script = `if [ $((TENURE_DUE % 60)) != 0 ]; then (sleep 1; echo "uploaded with $GODEBUG") & exit; fi
+      trap "exit 0" TERM; echo working; while :; do sleep 0.1; done`;
+    const mutex = [TENURE_RUN, "--lock", "ledger", "--then", "exit", "--", "sh", "-c", script];
+    const options = ["--lock", "report", "--schedule", CRON];
+    const job = startTenureRun(urlOf(pod), [...options, "--", ...mutex], { TENURE_GODEBUG: "tlsrsakex=1" });
+    await untilListed(pod);
+
+    expect((await tenure(pod, "jobs", "run", "report")).status).toBe(0);
+    await waitForOutput(job, "uploaded with tlsrsakex=1");
+
+    const cutShort = tenure(pod, "jobs", "run", "report", "--due", "2026-12-30", "--force");
+    await waitForOutput(job, "working");
+    await tenure(pod, "revoke", "ledger");
+    expectError(await cutShort, 1, "failed");
   });
 });
 

@@ -35,6 +35,13 @@ describe.skipIf(NEEDS !== "")(`a job's background process${NEEDS}`, { timeout: H
     expect(output).not.toContain("left behind");
   });
 
+  it("may finish after SIGTERM, which does not undo the program's success", async () => {
+    const signal = "while kill -0 $$ 2>/dev/null; do sleep 0.1; done; sleep 1; kill $PPID";
+    const { output, ...result } = await runJob(`(${signal}; sleep 1; echo uploaded) &`);
+    expect(result).toMatchObject({ status: 0, outcome: "succeeded" });
+    expect(output).toContain("uploaded\n");
+  });
+
   it("is killed after 10 s, with a warning", async () => {
     const { output, elapsedMs, ...result } = await runJob("sleep 1000 &");
     expect(result).toEqual({ status: 0, outcome: "succeeded" });
