@@ -272,7 +272,9 @@ export class ScheduleChecks {
   }
 
   #at(dueAt: number): Occurrence {
-    return this.#occurrences.getOrInsertComputed(dueAt, () => new Occurrence());
+    const occurrence = this.#occurrences.get(dueAt) ?? new Occurrence();
+    this.#occurrences.set(dueAt, occurrence);
+    return occurrence;
   }
 
   /** Gives times as the transcript does. */

@@ -145,6 +145,8 @@ export class JobScraper {
   }
 
   #targetOf(sidecar: NodeProcess): Target {
-    return this.#targets.getOrInsertComputed(sidecar, () => new Target(sidecar));
+    const target = this.#targets.get(sidecar) ?? new Target(sidecar);
+    this.#targets.set(sidecar, target);
+    return target;
   }
 }
