@@ -3,6 +3,7 @@ import { describe, expect, it } from "vitest";
 import { present } from "../../src/base/assert.ts";
 import { TenureError } from "../../src/base/errors.ts";
 import { SCHEDULE_ATTEMPT_TIMEOUT_MS } from "../../src/features/jobs/abandoned-runs.ts";
+import { jobRows } from "../../src/cli/jobs.ts";
 import { calendarOf, recordedCalendar } from "../../src/features/jobs/schedule/calendar.ts";
 import { IMMEDIATE, UNREACHABLE } from "../simulation/engine/ports/memory-group-lease.ts";
 import { D } from "../support/timing.ts";
@@ -262,6 +263,49 @@ describe("an operator", () => {
     await scheduled.world.run(MINUTE_MS);
     await scheduled.loseAll({ attempts: 2 });
     expect(scheduled.dueTimes).toEqual([0, -DAY_MS, -DAY_MS]);
+  });
+
+  it("sees which night has failed after a backfill of another", async () => {
+    const scheduled = await Scheduled.start(1);
+    scheduled.follow(0, { work: ({ dueAt }) => (dueAt < scheduled.dueAt ? SUCCEEDS : FAILS) });
+    await scheduled.untilStarts(1);
+    await settled(scheduled, run(scheduled, 0, scheduled.dueAt - DAY_MS, true));
+    const due = iso(scheduled.dueAt).replace(".000", "");
+    expect(jobRows(scheduled.jobs(0).list())[0]?.cells[1]).toBe(`failed (due ${due})`);
+  });
+
+  it("does not see a job as overdue that has moved to another scheduler", async () => {
+    const scheduled = await afterFirstRun(1);
+    scheduled.clients.get(0)?.stop();
+    scheduled.setClocks(scheduled.dueAt + DAY_MS + MINUTE_MS);
+    await scheduled.pods.run(0, { outcome: "succeeded" });
+    expect(status(scheduled)?.state).toBe("succeeded");
+  });
+
+  it.each([
+    { hasDue: true, repair: { outcome: "succeeded" } },
+    { hasDue: false, repair: { outcome: "succeeded" } },
+    { hasDue: false, repair: {} },
+  ] as const)("is alerted to another scheduler's job during its next run too: %j", async ({ hasDue, repair }) => {
+    const scheduled = await Scheduled.start(1);
+    const { pods, world } = scheduled;
+    const due = () => hasDue && { dueAt: pods.now() };
+    await pods.run(0, { ...due(), outcome: "failed" });
+    await pods.run(0, { ...due(), ...repair, workMs: 5_000 });
+    expect(scheduled.jobs(0).sample().failedJobs).toEqual([{ name: "report", outcome: "failed" }]);
+    await world.run(6_000);
+    expect(scheduled.jobs(0).sample().failedJobs).toEqual([]);
+    expect(pods.records(0)[0]).not.toHaveProperty("failedDue");
+  });
+
+  it("shares a forced run with another operator who names the same night at once", async () => {
+    const scheduled = await afterFirstRun(2);
+    const commands = [run(scheduled, 0, scheduled.dueAt - DAY_MS, true)];
+    await scheduled.world.run(10);
+    commands.push(run(scheduled, scheduled.world.leader(), scheduled.dueAt - DAY_MS, true));
+    const results = await settled(scheduled, Promise.all(commands));
+    expect(results).toMatchObject([{ outcome: "succeeded" }, { outcome: "succeeded" }]);
+    expect(scheduled.dueTimes).toEqual([0, -DAY_MS]);
   });
 
   it("finds each command in the log", async () => {
