@@ -27,6 +27,8 @@ def call_report() -> None:
         tenure.try_run("report", report, due=due, max_hold=1800)
     except tenure.LockUnknownError:
         logging.exception("the report of %s may not have run in any pod", due.date())
+    except tenure.LockLostError:
+        logging.exception("the report of %s was cut short", due.date())
 
 
 logging.basicConfig(level=logging.INFO)

@@ -64,6 +64,7 @@ describe("the nightly Python scheduler", { timeout: HANG_TIMEOUT_MS }, () => {
 
     await untilRecorded("cut-off", "interrupted");
     expect(scheduler.output).not.toContain("south");
+    expect(scheduler.output).toContain("was cut short");
   });
 
   it("logs an error if the sidecar is unreachable", async () => {
