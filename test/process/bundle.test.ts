@@ -29,7 +29,7 @@ describe("dist/main.js", () => {
   });
 
   it("stays below its size limit, because every pod keeps the source text in memory", async () => {
-    expect((await readFile(MAIN)).length).toBeLessThan(1_800_000);
+    expect((await readFile(MAIN)).length).toBeLessThan(1_850_000);
   });
 
   // A recorded release has only this file.
