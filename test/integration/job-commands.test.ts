@@ -308,6 +308,33 @@ describe("an operator", () => {
     expect(scheduled.dueTimes).toEqual([0, -DAY_MS]);
   });
 
+  it("needs force for an earlier time of a changed schedule, whose night may have been served", async () => {
+    const scheduled = await afterFirstRun(1);
+    await scheduled.recreate(2 * HOUR_MS, { calendar: calendarOf("0 1 * * *", "UTC") });
+    expect(await settled(scheduled, run(scheduled, 0, scheduled.dueAt + HOUR_MS))).toBe("job_would_repeat");
+  });
+
+  it("sees no job in a pod that waits for a lost group, and afterwards no doubt about an earlier miss", async () => {
+    const scheduled = await afterFirstRun(1);
+    const { world } = scheduled;
+    await scheduled.recreate(DAY_MS + 2 * HOUR_MS, {});
+    await world.run(MINUTE_MS);
+    await world.kill(0, "lost");
+    await world.start(0);
+    await world.run(10_000);
+    expect(jobRows(scheduled.jobs(0).list())).toEqual([]);
+    await world.until("a new group", () => world.holders().length === 1, 10 * MINUTE_MS);
+    expect([status(scheduled)?.state, status(scheduled)?.mayHaveRun]).toEqual(["missed", undefined]);
+  });
+
+  it("is not alerted again when another scheduler's job runs a week after its failure", async () => {
+    const scheduled = await Scheduled.start(1);
+    await scheduled.pods.run(0, { outcome: "failed" });
+    scheduled.setClocks(scheduled.dueAt + 7 * DAY_MS);
+    await scheduled.pods.run(0, { outcome: "succeeded", workMs: 5_000 });
+    expect(scheduled.jobs(0).sample().failedJobs).toEqual([]);
+  });
+
   it("finds each command in the log", async () => {
     const scheduled = await afterFirstRun(1);
     await pause(scheduled, true);

@@ -52,7 +52,8 @@ export function isNewMiss(
 
 /** Whether a lost group may have started the first of the occurrences that the record has as missed. */
 export function isMissInDoubt({ missed, doubtUntil = -1 }: JobRecord): boolean {
-  return missed !== undefined && missed[0] <= doubtUntil;
+  // A miss that the lost group itself has found is certain.
+  return missed !== undefined && missed[0] <= doubtUntil && missed[2] >= doubtUntil;
 }
 
 /**
