@@ -64,8 +64,11 @@ describe.skipIf(NEEDS !== "")(`tenure jobs${NEEDS}`, { timeout: HANG_TIMEOUT_MS 
     expectError(repeated, 4, "has already succeeded");
     assertSafety(() => expect(lines("runs")).toEqual(dueTimes));
 
-    for (const pod of [worker, operator])
-      expect((await tenure(pod, "jobs", "report")).stdout.match(/^2026-12-\d\dT.* succeeded$/gmu)).toHaveLength(3);
+    // A follower learns of the last commit with the next heartbeat.
+    for (const pod of [worker, operator]) {
+      const history = async (): Promise<string> => (await tenure(pod, "jobs", "report")).stdout;
+      await waitFor(async () => expect((await history()).match(/^2026-12-\d\dT.* succeeded$/gmu)).toHaveLength(3));
+    }
     await operator.logged((line) => line.event === "jobCommanded");
   });
 
