@@ -7,6 +7,7 @@ import { jobRows } from "../../src/cli/jobs.ts";
 import { calendarOf, recordedCalendar } from "../../src/features/jobs/schedule/calendar.ts";
 import { IMMEDIATE, UNREACHABLE } from "../simulation/engine/ports/memory-group-lease.ts";
 import { D } from "../support/timing.ts";
+import { setPromoted } from "./support/promotion.ts";
 import {
   afterFirstRun,
   DAILY,
@@ -312,6 +313,21 @@ describe("an operator", () => {
     const scheduled = await afterFirstRun(1);
     await scheduled.recreate(2 * HOUR_MS, { calendar: calendarOf("0 1 * * *", "UTC") });
     expect(await settled(scheduled, run(scheduled, 0, scheduled.dueAt + HOUR_MS))).toBe("job_would_repeat");
+  });
+
+  it("gets the occurrence of the group's schedule in a canary that follows another", async () => {
+    const scheduled = await Scheduled.start(2);
+    scheduled.follow(0, { calendar: calendarOf("0 0 * * *", "UTC") });
+    await scheduled.untilStarts(1);
+    setPromoted(scheduled.world, [1], false);
+    scheduled.setClocks(scheduled.dueAt + 2 * HOUR_MS);
+    scheduled.follow(1, { calendar: calendarOf("0 1 * * *", "UTC") });
+    await scheduled.world.run(D);
+    const due = iso(scheduled.dueAt).slice(0, 10);
+    const command = scheduled
+      .jobs(1)
+      .steering.run("report", { due, force: false, isAbandoned: () => false, calendarOf });
+    expect(await settled(scheduled, command)).toBe("job_would_repeat");
   });
 
   it("sees no job in a pod that waits for a lost group, and afterwards no doubt about an earlier miss", async () => {
