@@ -17,7 +17,7 @@ import { createChart, createPlainChart, edit } from "./support/created-chart.ts"
 import { account, documents, KEPT, workload } from "./support/wrapped-chart.ts";
 
 const SERVER = ["etcd", "kube-apiserver"] as const;
-const PAGE = "docs/install/helm-dependency.md";
+const PAGE = "docs/install/running-service.md";
 const KINDS = "deployment,job,cronjob,service,pdb,networkpolicy,serviceaccount,role,rolebinding,lease,secret";
 
 const OPTIONAL_POLICY = `{{- if .Values.isolated }}
@@ -103,7 +103,7 @@ describe.each(["helm3", "helm"] as const)("with %s, the dependency", (tool) => {
     const chart = createChart(home);
     writeFileSync(join(chart, "templates", "networkpolicy.yaml"), OPTIONAL_POLICY);
     edit(join(chart, "templates", "deployment.yaml"), (text) =>
-      text.replace(/^(?=.*tenure\.addSidecar)/mu, () => recipe("policy-file", PAGE)),
+      text.replace(/^(?=.*tenure\.addSidecar)/mu, () => recipe("policy-file", "docs/install/helm-dependency.md")),
     );
     const upgrade = "helm upgrade --install --reset-values shop ./shop";
     const policies = (): readonly string[] => objects().filter((each) => each.startsWith("networkpolicy/"));

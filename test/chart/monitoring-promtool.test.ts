@@ -342,7 +342,7 @@ describe("the guide's rule for a job that has not started", () => {
     ["gives a job that has never run one day", [], [24, END_HOUR]],
   ])("%s", ([, lives, [fromHour = 0, untilHour = 0]], context) => {
     context.skip(skipReason !== null, skipReason ?? undefined);
-    const rules: unknown = parse(recipe("job-not-started", "docs/guides/existing-schedulers.md"));
+    const rules: unknown = parse(recipe("job-not-started", "docs/operations/monitoring.md"));
     const firing = 'ALERTS{alertname="ReportNotStarted",alertstate="firing"}';
     const expectValue = (expr: string, atS: number, value: number): object => ({
       expr: `sum(${expr}) or vector(0)`,

@@ -89,7 +89,7 @@ describe.skipIf(reason !== null)(`a chart with its own account${reason === null 
   it("leaves no permission after the removal command of the installation page", async () => {
     await helm("uninstall", "shop");
     await waitForAccounts("");
-    await group.namespace.shell(recipe("clean", "docs/install/helm-dependency.md"));
+    await group.namespace.shell(recipe("clean", "docs/install/running-service.md"));
     expect(await kubectl("get", "serviceaccounts,roles,rolebindings,leases", "-o=name")).toBe(
       "serviceaccount/default\nserviceaccount/shop\n",
     );

@@ -21,7 +21,7 @@ import {
 } from "./support/kubernetes.ts";
 
 const reason = faultSkipReason();
-const PAGE = "docs/install/helm-dependency.md";
+const PAGE = "docs/install/running-service.md";
 const REPLICAS = 2;
 const POLL_MS = 1_000;
 const KINDS = "all,serviceaccount,role,rolebinding,networkpolicy,secret,lease,pdb,configmap";
