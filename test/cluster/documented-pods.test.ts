@@ -19,12 +19,14 @@ const SERVER = `http.createServer((request, response) => response.end(console.lo
   process.on("SIGTERM", () => process.exit())`;
 
 const node = (script: string): string => `node, -e, ${JSON.stringify(script)}`;
+const nodeInBlock = (script: string): string => `- node\n      - -e\n      - ${JSON.stringify(script)}`;
 
 async function install(context: TestContext, page: string, name: string, adapt: (spec: string) => string) {
   const directory = await createTemporaryDirectory();
   context.onTestFinished(() => directory.remove());
   const namespace = await Namespace.create(`tenure-documented-${name}`);
   context.onTestFinished(() => namespace.remove());
+  await namespace.kubectl("create", "secret", "generic", "shop");
 
   const printed = parse(adapt(recipe(name, page)).replaceAll(/registry\.example\.com\/\S+/gu, IMAGE)) as object;
   const template = { metadata: { labels: LABELS }, spec: { serviceAccountName: "shop", ...printed } };
@@ -43,7 +45,7 @@ async function install(context: TestContext, page: string, name: string, adapt: 
 describe.skipIf(reason !== null)(`the manual's pod${reason === null ? "" : ` (${reason})`}`, () => {
   it("runs and probes a worker in one pod, and then in another", OPTIONS, async (context) => {
     const namespace = await install(context, "docs/install/helm-dependency.md", "worker", (spec) =>
-      spec.replace("- /app/worker", `- node\n      - -e\n      - ${JSON.stringify(SERVER)}`),
+      spec.replace("- /app/worker", nodeInBlock(SERVER)),
     );
     const onlyToken = async (): Promise<number> => {
       const logs = await namespace.kubectl("logs", "--selector=app=shop", "--container=worker", "--tail=-1");
@@ -64,7 +66,8 @@ describe.skipIf(reason !== null)(`the manual's pod${reason === null ? "" : ` (${
     const namespace = await install(context, "docs/guides/scheduled-jobs.md", "pod", (spec) =>
       spec
         .replace(/- name: web .*/u, (line) => `${line}\n    command: [${node(SERVER)}]`)
-        .replaceAll(/\/app\/\w+\.sh/gu, node("0")),
+        .replace("- /app/report.sh", nodeInBlock("0"))
+        .replace("/app/cleanup.sh", node("0")),
     );
     const tenure = (...args: readonly string[]): Promise<string> =>
       namespace.kubectl("exec", "deployment/shop", "-c", "tenure", "--", "tenure", "jobs", ...args);

@@ -118,7 +118,7 @@ describe.skipIf(NEEDS !== "")(`tenure jobs${NEEDS}`, { timeout: HANG_TIMEOUT_MS 
     const order = join(group.directory, "order");
     for (const line of recipe("exclusive", GUIDE).trimEnd().split("\n")) {
       const command = line
-        .replaceAll("tenure-run", `"${TENURE_RUN}"`)
+        .replaceAll("/opt/tenure/tenure-run", `"${TENURE_RUN}"`)
         .replace("0 2 * * *", CRON)
         .replace(/\/app\/.*/u, `sh -c 'echo begin >> ${order}; sleep 3; echo end >> ${order}'`);
       const job = new Singleton(["sh", "-c", `exec ${command}`], urlOf(pod));
