@@ -57,17 +57,17 @@ describe.skipIf(NEEDS !== "")(`tenure jobs${NEEDS}`, { timeout: HANG_TIMEOUT_MS 
   it("backfills each date of the guide's loop, and refuses to repeat one", async () => {
     const { worker, operator, follow, lines } = await setUp("echo $TENURE_DUE >> runs");
     expect(await follow("backfill").exited).toBe(0);
-    const dueTimes = ["2026-12-28", "2026-12-29", "2026-12-30"].map((day) => String(dueOn(day)));
+    const dueTimes = ["2026-11-28", "2026-11-29", "2026-11-30"].map((day) => String(dueOn(day)));
     expect(lines("runs")).toEqual(dueTimes);
 
-    const repeated = await tenure(operator, "jobs", "run", "report", "--due", "2026-12-29");
+    const repeated = await tenure(operator, "jobs", "run", "report", "--due", "2026-11-29");
     expectError(repeated, 4, "has already succeeded");
     assertSafety(() => expect(lines("runs")).toEqual(dueTimes));
 
     // A follower learns of the last commit with the next heartbeat.
     for (const pod of [worker, operator]) {
       const history = async (): Promise<string> => (await tenure(pod, "jobs", "report")).stdout;
-      await waitFor(async () => expect((await history()).match(/^2026-12-\d\dT.* succeeded$/gmu)).toHaveLength(3));
+      await waitFor(async () => expect((await history()).match(/^2026-11-\d\dT.* succeeded$/gmu)).toHaveLength(3));
     }
     await operator.logged((line) => line.event === "jobCommanded");
   });
