@@ -3,22 +3,19 @@
  * polls for leadership. The commands are those of docs/operations/upgrading.md.
  */
 import { beforeAll, describe, expect, it } from "vitest";
-import manifest from "../../package.json" with { type: "json" };
 import type { JobListing, JobListResponse } from "../../src/features/jobs/api.ts";
 import type { ClusterResponse } from "../../src/ports/application.ts";
-import { CHART } from "../support/chart/helm.ts";
 import { cleanUpAfterAll } from "../support/cleanup.ts";
-import { RELEASED_VERSION, releasedPath } from "../support/last-release.ts";
 import { expectWithin, waitFor } from "../support/timeout.ts";
 import { assertSafety, expectNoViolation } from "../support/violation.ts";
 import { Group } from "./support/group.ts";
-import { CLUSTER_TIMEOUT_MS, faultSkipReason, IMAGE, loadLastRelease, TIMEOUT_FLAG } from "./support/kubernetes.ts";
+import { CLUSTER_TIMEOUT_MS, faultSkipReason, TIMEOUT_FLAG } from "./support/kubernetes.ts";
+import { installLastRelease, roll, ROLLOUTS } from "./support/upgrade.ts";
 
 const reason = faultSkipReason();
 const nowMs = (): number => Number(process.hrtime.bigint()) / 1e6;
 const MAX_HANDOVER_MS = 5_000;
 const DUE = new Date().toISOString();
-const UPGRADE = ["upgrade", "app", CHART, "--reset-then-reuse-values", `--set=image.tag=${IMAGE.split(":").at(-1)}`];
 
 /** A line that a program under tenure-run has written to the journal. `atMs` is on the wall clock. */
 interface Entry {
@@ -105,24 +102,16 @@ describe.skipIf(reason !== null)(`an installation of the last release${reason ==
   beforeAll(async () => {
     group = await Group.prepare("tenure-upgrade");
     defer(() => group.checkAndRemove());
-    const image = `--set=image.tag=${await loadLastRelease()}`;
-    await group.installChart(releasedPath("chart.tar.gz"), "StatefulSet", image, "--wait", TIMEOUT_FLAG);
+    await installLastRelease(group, "--wait", TIMEOUT_FLAG);
     await group.nextHolder(null);
   });
 
-  it.each([
-    { step: "upgrade", command: UPGRADE, version: manifest.version },
-    { step: "rollback", command: ["rollback", "app", "1"], version: RELEASED_VERSION },
-    { step: "second-upgrade", command: UPGRADE, version: manifest.version },
-  ])("stays one group with its locks and job records in the $step", async ({ step, command, version }) => {
+  it.each(ROLLOUTS)("stays one group with its locks and job records in the $step", async (rollout) => {
     const before = await identities();
-    const records = await runJob(`before-${step}`);
+    const records = await runJob(`before-${rollout.step}`);
     const token = await holdLock();
 
-    await group.namespace.helm(...command, "--wait", TIMEOUT_FLAG);
-    await kubectl("rollout", "status", "statefulset/app", TIMEOUT_FLAG);
-    const versions = async (): Promise<unknown> => (await cluster()).members.map((member) => member.version);
-    await waitFor(async () => expect(await versions()).toEqual([version, version, version]), CLUSTER_TIMEOUT_MS, 1_000);
+    await roll(group, rollout);
 
     expect(await identities()).toEqual(before);
     expect(await jobs()).toEqual(records);
