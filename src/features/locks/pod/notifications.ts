@@ -1,4 +1,5 @@
 /** The sessions and polls that await a change in the status of their requests. */
+import { SmallMap } from "../../../base/small-map.ts";
 import type { LockNotification } from "../api.ts";
 import { type Interest, keyOf, type Topic, topicOf } from "../protocol/interest.ts";
 
@@ -7,8 +8,13 @@ export type TopicEvent = "change" | "answer";
 
 export type Listener = (notification: LockNotification) => void;
 
+interface Subscription {
+  readonly interest: Interest;
+  readonly listener: Listener;
+}
+
 export class Notifications {
-  readonly #listeners = new Map<Topic, Map<Listener, Interest>>();
+  readonly #listeners = new Map<Topic, SmallMap<Listener, Subscription>>();
   /** The number of listeners, by `keyOf`. A poll may outlast its request and create another. */
   readonly #counts = new Map<string, number>();
   readonly #classify: (interest: Interest, event: TopicEvent) => LockNotification;
@@ -36,8 +42,9 @@ export class Notifications {
   add(interest: Interest, listener: Listener): () => void {
     const topic = topicOf(interest);
     const key = keyOf(interest);
-    const listeners = this.#listeners.get(topic) ?? new Map<Listener, Interest>();
-    this.#listeners.set(topic, listeners.set(listener, interest));
+    const listeners = this.#listeners.get(topic) ?? new SmallMap<Listener, Subscription>();
+    listeners.set(listener, { interest, listener });
+    this.#listeners.set(topic, listeners);
     this.#counts.set(key, (this.#counts.get(key) ?? 0) + 1);
     return () => {
       const remaining = (this.#counts.get(key) ?? 0) - 1;
@@ -60,7 +67,9 @@ export class Notifications {
     const batch = this.#pending;
     this.#pending = new Map();
     batch.forEach((event, topic) => {
-      this.#listeners.get(topic)?.forEach((interest, listener) => listener(this.#classify(interest, event)));
+      for (const { interest, listener } of this.#listeners.get(topic)?.values() ?? []) {
+        listener(this.#classify(interest, event));
+      }
     });
   }
 }
