@@ -43,7 +43,7 @@ export class SmallMap<Key, Value extends object> {
   }
 
   *values(): Generator<Value> {
-    for (let visited = 0; this.#value !== undefined && visited !== this.#insertions; ) {
+    for (let visited = 0; this.#value !== undefined && visited !== this.#insertions;) {
       visited = this.#insertions;
       yield this.#value;
     }

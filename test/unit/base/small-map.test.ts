@@ -6,7 +6,7 @@ import { SmallMap } from "../../../src/base/small-map.ts";
 const KEYS = [0, 1, 2];
 const operation = fc.tuple(fc.constantFrom("set", "delete", "delete", "next", "iterate"), fc.constantFrom(...KEYS));
 
-it("behaves like a map, also if it changes during an iteration", () => {
+it("behaves like a map, also if it changes during an iteration", async () => {
   const property = fc.property(fc.array(operation, { size: "large", maxLength: 30 }), (operations) => {
     const map = new SmallMap<number, object>();
     const model = new Map<number, object>();
@@ -23,5 +23,5 @@ it("behaves like a map, also if it changes during an iteration", () => {
       for (const each of KEYS) expect([map.has(each), map.get(each)]).toEqual([model.has(each), model.get(each)]);
     }
   });
-  fc.assert(property, { numRuns: 2_000 });
+  await fc.assert(property, { numRuns: 2_000 });
 });
