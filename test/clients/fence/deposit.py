@@ -26,6 +26,14 @@ class LosingAmount:
         return balance + 1
 
 
+class LateFence(tenure.Fence):
+    """Ends the lock just before the transaction begins."""
+
+    def transaction(self, connection, hold):
+        sidecar.revoke(hold.name)
+        return super().transaction(connection, hold)
+
+
 def record(case, amount):
     results[case] = [guide["deposit"](db, 7, amount), db.execute("SELECT balance FROM accounts").fetchone()[0]]
 
@@ -38,7 +46,7 @@ with (
     db.execute("CREATE TABLE accounts AS SELECT 7 AS id, 0 AS balance")
     record("held", 1)
     record("lost", LosingAmount())
-    db.execute("UPDATE tenure_fence SET token = token + 100")
+    guide["fence"] = LateFence("billing", idle_timeout=HOUR)
     record("superseded", 1)
 
 print(json.dumps(results))
