@@ -86,6 +86,8 @@ const REPLACED_LEADERS: History = {
   size: 1,
   endS: LATE_END_S,
   async change(group) {
+    // Prometheus 3 excludes the first instant of a range, and a count of changes needs a sample of the first leader.
+    await group.run(60);
     for (let old = 0; old < 8; old += 1) {
       await group.delete(old);
       await group.add();

@@ -20,7 +20,6 @@ spec:
     matchExpressions:
       - { key: batch.kubernetes.io/job-name, operator: DoesNotExist }
       - { key: pod-template-generation, operator: DoesNotExist }
-
 ---
 # Source: tenure/templates/rights.yaml
 apiVersion: v1
@@ -102,7 +101,6 @@ metadata:
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: "app" }
 subjects:
   - { kind: ServiceAccount, name: "app", namespace: "default" }
-
 ---
 # Source: tenure/templates/service.yaml
 apiVersion: v1
@@ -128,7 +126,6 @@ spec:
     # This port name creates the SRV record _peer._tcp, which lists the pods regardless of a StatefulSet's serviceName.
     - { name: peer, port: 7400, targetPort: 7400, protocol: TCP }
     - { name: ops, port: 9464, targetPort: 9464, protocol: TCP }
-
 ---
 # Source: tenure/templates/workload.yaml
 apiVersion: apps/v1
@@ -319,7 +316,6 @@ spec:
           labelSelector:
             matchLabels:
               tenure/group: app
-
 ---
 # Source: tenure/templates/certificate.yaml
 apiVersion: cert-manager.io/v1
@@ -371,7 +367,6 @@ spec:
     name: "app-peers"
     kind: Issuer
     group: cert-manager.io
-
 ---
 # Source: tenure/templates/certificate.yaml
 apiVersion: cert-manager.io/v1
@@ -475,4 +470,3 @@ spec:
   volumes:
     - name: script
       configMap: { name: app-test-holder }
-

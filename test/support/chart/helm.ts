@@ -97,9 +97,10 @@ export class Rendering {
     return this.objects.filter((object) => object.kind === kind);
   }
 
-  /** The text without the embedded scripts and the hashes, for snapshots. */
+  /** The text for snapshots: without the embedded scripts, the hashes, and the blank lines that vary with Helm. */
   get stable(): string {
     return this.text
+      .replaceAll(/\n+(?=---\n|$)/gu, "\n")
       .replaceAll(/^(\s+tenure\/worker: )\S+$/gmu, "$1(hash)")
       .replaceAll(/(?<=-certs-)[\da-f]{8}$/gmu, "(hash)")
       .replaceAll(/^(  \w+\.mjs: \|)\n(?:(?: {4}.*)?\n)+/gmu, "$1 (as in charts/tenure/scripts)\n");
