@@ -120,7 +120,9 @@ describe("the rendered chart", () => {
       const scrapes = await group.until(`the metrics ${lines.join(", ")}`, async () => {
         if (polls) await (await fetch(`http://127.0.0.1:${waiting.ports.api}/leader?client=a`)).text();
         const all = await Promise.all(addresses.map((address) => scrape(address)));
-        return lines.every((line) => all.join("").includes(`\ntenure_${line}\n`)) ? all : null;
+        // The scrape is repeated for minutes, so it must not be from before a pod's first read of the Lease.
+        const areReady = all.every((metrics) => metrics.includes("\ntenure_ready 1\n"));
+        return areReady && lines.every((line) => all.join("").includes(`\ntenure_${line}\n`)) ? all : null;
       });
       const states = scrapes.map((metrics) => stateOf(metrics));
       const pods = states.map((state, n) => ({ name: `app-${n}`, fromS: 0, untilS: Infinity, at: () => state }));
