@@ -309,25 +309,44 @@ describe("an operator", () => {
     expect(scheduled.dueTimes).toEqual([0, -DAY_MS]);
   });
 
-  it("needs force for an earlier time of a changed schedule, whose night may have been served", async () => {
-    const scheduled = await afterFirstRun(1);
-    await scheduled.recreate(2 * HOUR_MS, { calendar: calendarOf("0 1 * * *", "UTC") });
+  const LONG = "JAN,FEB,MAR,APR,MAY,JUN,JUL,AUG,SEP,OCT,NOV,DEC";
+  const dailyAt = (hour: number, months: string) => ({ calendar: calendarOf(`0 ${hour} * ${months} *`, "UTC") });
+
+  it.each([
+    { length: "short", months: "*" },
+    { length: "long", months: LONG },
+  ])("needs force for an earlier time of a changed $length expression", async ({ months }) => {
+    const scheduled = await afterFirstRun(1, dailyAt(0, months));
+    await scheduled.recreate(2 * HOUR_MS, dailyAt(1, months));
     expect(await settled(scheduled, run(scheduled, 0, scheduled.dueAt + HOUR_MS))).toBe("job_would_repeat");
+    const forced = run(scheduled, 0, scheduled.dueAt + HOUR_MS, true);
+    expect(await settled(scheduled, forced)).toMatchObject({ outcome: "succeeded" });
   });
 
-  it("gets the occurrence of the group's schedule in a canary that follows another", async () => {
+  it.each([
+    { length: "short", months: "*", error: "job_would_repeat" },
+    { length: "long", months: LONG, error: "pod_unavailable" },
+  ])("repeats no night of the group's $length expression in a canary with another", async ({ months, error }) => {
     const scheduled = await Scheduled.start(2);
-    scheduled.follow(0, { calendar: calendarOf("0 0 * * *", "UTC") });
+    scheduled.follow(0, dailyAt(0, months));
     await scheduled.untilStarts(1);
     setPromoted(scheduled.world, [1], false);
     scheduled.setClocks(scheduled.dueAt + 2 * HOUR_MS);
-    scheduled.follow(1, { calendar: calendarOf("0 1 * * *", "UTC") });
+    scheduled.follow(1, dailyAt(1, months));
     await scheduled.world.run(D);
-    const due = iso(scheduled.dueAt).slice(0, 10);
-    const command = scheduled
-      .jobs(1)
-      .steering.run("report", { due, force: false, isAbandoned: () => false, calendarOf });
-    expect(await settled(scheduled, command)).toBe("job_would_repeat");
+
+    const options = { due: iso(scheduled.dueAt).slice(0, 10), force: false, isAbandoned: () => false, calendarOf };
+    expect(await settled(scheduled, scheduled.jobs(1).steering.run("report", options))).toBe(error);
+    expect(await settled(scheduled, scheduled.jobs(0).steering.run("report", options))).toBe("job_would_repeat");
+  });
+
+  it("sees the next run of a long expression, and no text, in a pod that does not follow it", async () => {
+    const scheduled = await Scheduled.start(2);
+    scheduled.follow(0, dailyAt(0, LONG));
+    await scheduled.untilStarts(1);
+    await scheduled.world.run(D);
+    const listing = { name: "report", cron: "", timeZone: "UTC", nextAt: scheduled.dueAt + DAY_MS };
+    expect(scheduled.jobs(1).list().schedules).toEqual([listing]);
   });
 
   it("sees no job in a pod that waits for a lost group, and afterwards no doubt about an earlier miss", async () => {

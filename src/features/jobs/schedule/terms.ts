@@ -2,9 +2,12 @@
 import { MAX_SCHEDULE_TEXT } from "../../../base/limits.ts";
 import { isBusy, isPaused } from "../../../core/job-records/steering.ts";
 import type { JobRecord, ScheduleMemory } from "../../../core/job-records/table.ts";
-import { isOnSchedule, OTHER_MARK_MS, type Schedule } from "./plan.ts";
+import { type Calendar, isOnSchedule, OTHER_MARK_MS, type Schedule } from "./plan.ts";
 
 export type Terms = NonNullable<ScheduleMemory["terms"]>;
+
+/** Precedes the hash that stands for a long expression. No expression begins with it. */
+const HASH_PREFIX = "#";
 
 /**
  * Returns the terms that the record is missing, if any.
@@ -23,9 +26,23 @@ export function compareTerms(
   return { missing: isMissing ? terms : null, recordedTerms: recorded };
 }
 
-function termsOf({ calendar: { cron, timeZone }, attempts }: Schedule): Terms {
-  const fitting = (text: string): string => (text.length <= MAX_SCHEDULE_TEXT ? text : "");
-  return [fitting(cron), fitting(timeZone), attempts];
+/** Whether the terms have this calendar's expression and zone. */
+export function describes(terms: Terms, calendar: Calendar): boolean {
+  return terms[0] === expressionOrHash(calendar) && terms[1] === calendar.timeZone;
+}
+
+/** Returns an empty text if the record lacks the expression. */
+export function expressionIn([cron]: Terms): string {
+  return cron.startsWith(HASH_PREFIX) ? "" : cron;
+}
+
+function termsOf({ calendar, attempts }: Schedule): Terms {
+  return [expressionOrHash(calendar), calendar.timeZone, attempts];
+}
+
+/** The record must show a change of a long expression too (J21). */
+function expressionOrHash({ id, cron }: Calendar): string {
+  return cron.length <= MAX_SCHEDULE_TEXT ? cron : `${HASH_PREFIX}${id}`;
 }
 
 /**
@@ -36,8 +53,7 @@ function termsOf({ calendar: { cron, timeZone }, attempts }: Schedule): Terms {
  */
 function lacksTerms(record: JobRecord | undefined, schedule: Schedule, wasRecorded: boolean, now: number): boolean {
   if (!wasRecorded || record?.terms === undefined || record.since === undefined) return true;
-  const [cron, timeZone] = termsOf(schedule);
-  if (record.schedule === undefined || (record.terms[0] === cron && record.terms[1] === timeZone)) return false;
+  if (record.schedule === undefined || describes(record.terms, schedule.calendar)) return false;
 
   const [id, nextAt] = record.schedule;
   if (isOnSchedule(schedule.calendar, nextAt)) return id === schedule.calendar.id;
