@@ -340,6 +340,38 @@ describe("an operator", () => {
     expect(await settled(scheduled, scheduled.jobs(0).steering.run("report", options))).toBe("job_would_repeat");
   });
 
+  /** Pod 1 has followed a schedule that is due an hour later, and its rollout was undone before either was due. */
+  async function afterUndoneRollout(months: string, options: Options = {}): Promise<Scheduled> {
+    const scheduled = await Scheduled.start(2);
+    scheduled.follow(0, { ...dailyAt(0, months), ...options });
+    await scheduled.untilStarts(1);
+    scheduled.setClocks(scheduled.dueAt + 23 * HOUR_MS);
+    await scheduled.world.run(2 * MINUTE_MS);
+    scheduled.follow(1, dailyAt(1, months));
+    await scheduled.world.run(2 * MINUTE_MS);
+    scheduled.clients.get(1)?.stop();
+    return scheduled;
+  }
+
+  it("can force a night after the undone rollout of another long expression", async () => {
+    const scheduled = await afterUndoneRollout(LONG);
+    expect(await settled(scheduled, run(scheduled, 0, scheduled.dueAt))).toBe("pod_unavailable");
+    expect(await settled(scheduled, run(scheduled, 0, scheduled.dueAt, true))).toMatchObject({ outcome: "succeeded" });
+  });
+
+  it("does not repeat a night in progress at the time of an undone schedule", async () => {
+    const scheduled = await afterUndoneRollout("*", { work: () => ({ workMs: MINUTE_MS, outcome: "succeeded" }) });
+    const tomorrow = scheduled.dueAt + DAY_MS;
+    scheduled.setClocks(tomorrow - MINUTE_MS);
+    await scheduled.untilStarts(2);
+    scheduled.setClocks(tomorrow + HOUR_MS + MINUTE_MS);
+
+    const options = { due: iso(tomorrow).slice(0, 10), force: false, isAbandoned: () => false, calendarOf };
+    expect(await settled(scheduled, scheduled.jobs(0).steering.run("report", options))).toBe("job_would_repeat");
+    await scheduled.world.run(2 * MINUTE_MS);
+    expect(scheduled.dueTimes).toEqual([0, DAY_MS]);
+  });
+
   it("sees the next run of a long expression, and no text, in a pod that does not follow it", async () => {
     const scheduled = await Scheduled.start(2);
     scheduled.follow(0, dailyAt(0, LONG));
