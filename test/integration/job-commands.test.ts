@@ -372,6 +372,31 @@ describe("an operator", () => {
     expect(scheduled.dueTimes).toEqual([0, DAY_MS]);
   });
 
+  it("does not repeat a night during which another schedule has come and gone", async () => {
+    const scheduled = await Scheduled.start(2);
+    scheduled.follow(0, { ...dailyAt(0, "*"), work: () => ({ workMs: MINUTE_MS, outcome: "succeeded" }) });
+    await scheduled.untilStarts(1);
+    scheduled.follow(1, dailyAt(1, "*"));
+    await scheduled.world.run(10_000);
+    scheduled.clients.get(1)?.stop();
+    scheduled.setClocks(scheduled.dueAt + HOUR_MS + MINUTE_MS);
+
+    expect(await settled(scheduled, run(scheduled, 0, scheduled.dueAt + HOUR_MS))).toBe("job_would_repeat");
+    await scheduled.world.run(2 * MINUTE_MS);
+    expect(scheduled.dueTimes).toEqual([0]);
+  });
+
+  it.each([
+    { byHand: "an earlier night", offsetMs: HOUR_MS, result: { outcome: "succeeded" } },
+    { byHand: "that night", offsetMs: DAY_MS - HOUR_MS, result: "job_would_repeat" },
+  ])("reruns a missed night unless a run by hand is nearest to it: $byHand", async ({ offsetMs, result }) => {
+    const scheduled = await afterFirstRun(1);
+    scheduled.setClocks(scheduled.dueAt + offsetMs);
+    await scheduled.pods.run(0, { dueAt: scheduled.dueAt + offsetMs, outcome: "succeeded" });
+    await scheduled.recreate(DAY_MS + 2 * HOUR_MS, {});
+    expect([await settled(scheduled, run(scheduled, 0, scheduled.dueAt + DAY_MS))]).toMatchObject([result]);
+  });
+
   it("sees the next run of a long expression, and no text, in a pod that does not follow it", async () => {
     const scheduled = await Scheduled.start(2);
     scheduled.follow(0, dailyAt(0, LONG));
