@@ -131,6 +131,13 @@ describe.skipIf(NEEDS !== "")(`tenure jobs${NEEDS}`, { timeout: HANG_TIMEOUT_MS 
     assertSafety(() => expect(readFileSync(order, "utf8")).toBe("begin\nend\nbegin\nend\n"));
   });
 
+  it("ends the wait for a background process under a job's mutex before the job's maximum hold time", async () => {
+    const pod = (await startGroup({ size: 1 })).member("app-0");
+    const mutex = [TENURE_RUN, "--lock", "ledger", "--then", "exit", "--", "sh", "-c", "sleep 1000 &"];
+    const options = ["--lock", "report", "--try", "--period", "24h", "--max-hold", "8s"];
+    expect(await startTenureRun(urlOf(pod), [...options, "--", ...mutex]).exited).toBe(0);
+  });
+
   it("treats the program under a job's mutex as the job itself", async () => {
     const pod = (await startGroup({ size: 1 })).member("app-0");
     const script = `if [ $((TENURE_DUE % 60)) != 0 ]; then (sleep 1; echo "uploaded with $GODEBUG") & exit; fi
