@@ -309,6 +309,33 @@ describe("an operator", () => {
     expect(scheduled.dueTimes).toEqual([0, -DAY_MS]);
   });
 
+  it.each([false, true])("joins a rerun that another operator has started, with force %s", async (force) => {
+    const failures = [FAILS];
+    const work: Options["work"] = () => failures.pop() ?? { ...SUCCEEDS, workMs: 8_000 };
+    const scheduled = await Scheduled.start(2);
+    scheduled.follow(0, { calendar: calendarOf("0 0 * * *", "UTC"), work });
+    await scheduled.untilStarts(1);
+    const first = run(scheduled, 0, scheduled.dueAt, force);
+    await scheduled.untilStarts(2);
+    await scheduled.world.run(3_000);
+
+    const results = await settled(scheduled, Promise.all([first, run(scheduled, 1, scheduled.dueAt, force)]));
+    expect(results).toMatchObject([{ outcome: "succeeded" }, { outcome: "succeeded" }]);
+    expect(scheduled.dueTimes).toEqual([0, 0]);
+  });
+
+  it.each([
+    { failure: "no due time", hasDue: false, failedJobs: [] },
+    { failure: "a later due time", hasDue: true, failedJobs: [{ name: "report", outcome: "failed" }] },
+  ])("sees an earlier occurrence's success after a failure with $failure", async ({ hasDue, failedJobs }) => {
+    const scheduled = await Scheduled.start(1);
+    const { pods, world } = scheduled;
+    await pods.run(0, { ...(hasDue && { dueAt: pods.now() }), outcome: "failed" });
+    await pods.run(0, { dueAt: pods.now() - HOUR_MS, outcome: "succeeded" });
+    await world.run(D);
+    expect(scheduled.jobs(0).sample().failedJobs).toEqual(failedJobs);
+  });
+
   const LONG = "JAN,FEB,MAR,APR,MAY,JUN,JUL,AUG,SEP,OCT,NOV,DEC";
   const dailyAt = (hour: number, months: string) => ({ calendar: calendarOf(`0 ${hour} * ${months} *`, "UTC") });
 

@@ -2,7 +2,7 @@
 import { MAX_JOB_CLOCK_LEAD_MS, MAX_JOB_KEEP_MS } from "../../base/limits.ts";
 import { withState } from "./outcome.ts";
 import { withoutOpenRequest } from "./steering.ts";
-import { credibleMemory, isForgotten, type JobRecord, type MemoryValues } from "./table.ts";
+import { credibleMemory, isForgotten, isRunning, type JobRecord, type MemoryValues } from "./table.ts";
 
 /** A mark expires even if the job keeps running, as it does under another scheduler. */
 export function hasMark({ schedule }: JobRecord, wallMs: number): boolean {
@@ -48,6 +48,22 @@ export function isNewMiss(
   const contradicts = (dueAt: number): boolean =>
     hasAdvanced ? dueAt >= firstAt && dueAt <= lastAt : dueAt === firstAt || dueAt === lastAt;
   return !record.occurrences.some(([dueAt]) => contradicts(dueAt));
+}
+
+/**
+ * The miss of a pod with an outdated record can begin with occurrences that have started. Its caller has given the
+ * others up, so they would go unreported if the leader refused all of it.
+ */
+export function withOwedMiss(report: JobRecord, current: JobRecord | undefined, wallMs: number): JobRecord {
+  if (report.missed === undefined || current?.schedule === undefined || !isForgotten(report)) return report;
+  const [firstAt, lastAt, foundAt] = report.missed;
+  const [id, markedAt] = current.schedule;
+
+  // The occurrences that fall due during a run merge into the next one.
+  const endedAt = isRunning(current.state) ? Infinity : current.startedAt + (current.durationMs ?? 0);
+  const isPartlyOwed = id === report.schedule?.[0] && Math.max(firstAt, endedAt) < markedAt && markedAt <= lastAt;
+  if (!isPartlyOwed || isNewMiss(current, report.missed, wallMs)) return report;
+  return { ...report, missed: [markedAt, lastAt, foundAt] };
 }
 
 /** Whether a lost group may have started the first of the occurrences that the record has as missed. */
