@@ -320,7 +320,7 @@ describe("an operator", () => {
     await scheduled.world.run(3_000);
 
     const results = await settled(scheduled, Promise.all([first, run(scheduled, 1, scheduled.dueAt, force)]));
-    expect(results).toMatchObject([{ outcome: "succeeded" }, { outcome: "succeeded" }]);
+    expect(results).toMatchObject([{ outcome: "succeeded" }, { outcome: "succeeded", wasRunning: true }]);
     expect(scheduled.dueTimes).toEqual([0, 0]);
   });
 
@@ -332,6 +332,20 @@ describe("an operator", () => {
     const { pods, world } = scheduled;
     await pods.run(0, { ...(hasDue && { dueAt: pods.now() }), outcome: "failed" });
     await pods.run(0, { dueAt: pods.now() - HOUR_MS, outcome: "succeeded" });
+    await world.run(D);
+    expect(scheduled.jobs(0).sample().failedJobs).toEqual(failedJobs);
+  });
+
+  it.each([
+    { tuesday: "failed", failedJobs: [{ name: "report", outcome: "failed" }] },
+    { tuesday: "succeeded", failedJobs: [] },
+  ] as const)("repairs Monday after a failure by hand, and Tuesday has $tuesday", async ({ tuesday, failedJobs }) => {
+    const scheduled = await Scheduled.start(1);
+    const { pods, world } = scheduled;
+    await pods.run(0, { dueAt: pods.now() - 3 * DAY_MS, outcome: "failed" });
+    await pods.run(0, { dueAt: pods.now() - DAY_MS, outcome: tuesday });
+    await pods.run(0, { outcome: "failed" });
+    await pods.run(0, { dueAt: pods.now() - 2 * DAY_MS, outcome: "succeeded" });
     await world.run(D);
     expect(scheduled.jobs(0).sample().failedJobs).toEqual(failedJobs);
   });

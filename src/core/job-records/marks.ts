@@ -1,7 +1,7 @@
 /** What a schedule owes, has missed, or may have started in a lost group (J16, J19). */
 import { MAX_JOB_CLOCK_LEAD_MS, MAX_JOB_KEEP_MS } from "../../base/limits.ts";
 import { withState } from "./outcome.ts";
-import { withoutOpenRequest } from "./steering.ts";
+import { isRequested, withoutOpenRequest } from "./steering.ts";
 import { credibleMemory, isForgotten, isRunning, type JobRecord, type MemoryValues } from "./table.ts";
 
 /** A mark expires even if the job keeps running, as it does under another scheduler. */
@@ -59,9 +59,11 @@ export function withOwedMiss(report: JobRecord, current: JobRecord | undefined, 
   const [firstAt, lastAt, foundAt] = report.missed;
   const [id, markedAt] = current.schedule;
 
-  // The occurrences that fall due during a run merge into the next one.
-  const endedAt = isRunning(current.state) ? Infinity : current.startedAt + (current.durationMs ?? 0);
-  const isPartlyOwed = id === report.schedule?.[0] && Math.max(firstAt, endedAt) < markedAt && markedAt <= lastAt;
+  // The occurrences that fall due during the schedule's own run merge into the next one, unless that run crashes.
+  const { state, startedAt, durationMs } = current;
+  const isMerged =
+    isRunning(state) || (durationMs !== undefined && !isRequested(current) && startedAt + durationMs >= markedAt);
+  const isPartlyOwed = id === report.schedule?.[0] && firstAt < markedAt && markedAt <= lastAt && !isMerged;
   if (!isPartlyOwed || isNewMiss(current, report.missed, wallMs)) return report;
   return { ...report, missed: [markedAt, lastAt, foundAt] };
 }
