@@ -83,11 +83,11 @@ describe("a block of values in the manual", () => {
   });
 
   it("for production installs the same as the blocks of the guides together", () => {
-    const valuesOf = (name: string, page: string): Record<string, object> => parse(recipe(name, `docs/${page}.md`));
+    const valuesOf = (name: string, page: string) => parse(recipe(name, `docs/${page}.md`)) as Record<string, object>;
     const worker = valuesOf("worker-values", "install/helm-dependency");
     const jobs = valuesOf("pod-values", "guides/scheduled-jobs");
     const tenure = {
-      ...parse(printedValues().replace("enabled: false", "enabled: true")).tenure,
+      ...(parse(printedValues().replace("enabled: false", "enabled: true")) as { tenure: object }).tenure,
       ...worker,
       ...jobs,
       stopping: { ...worker["stopping"], ...jobs["stopping"] },

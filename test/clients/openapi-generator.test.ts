@@ -86,10 +86,10 @@ const NEW_FIELD = "addedLater";
 
 /** Returns the option that the documentation gives for a generator. */
 function documentedOption(generator: string): Record<string, string> {
-  const page = readFileSync(join(ROOT, "docs", "internals", "clients.md"), "utf8");
+  const page = readFileSync(join(ROOT, "docs", "reference", "writing-a-client.md"), "utf8");
   const [, name, value] =
     new RegExp(String.raw`^\| \x60${generator}\x60 \| \x60(\w+)=(\w+)\x60`, "mu").exec(page) ?? [];
-  if (name === undefined || value === undefined) throw new Error(`clients.md has no option for ${generator}`);
+  if (name === undefined || value === undefined) throw new Error(`the manual has no option for ${generator}`);
   return { [name]: value };
 }
 
