@@ -15,7 +15,6 @@ import { WAIT_TIMEOUT_MS } from "../support/timeout.ts";
 const ROOT = join(import.meta.dirname, "..", "..");
 const PAGE = "docs/getting-started/local-development.md";
 const START = recipe("start", PAGE);
-const EXPLORE = recipe("transfer", PAGE);
 const [, START_GROUP = ""] = /`(npm run dev -- --replicas .*?)`/u.exec(readFileSync(join(ROOT, PAGE), "utf8")) ?? [];
 
 const MACHINE = ["--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc"];
@@ -31,14 +30,18 @@ const TERMINALS = `
   sh -ec "$EXPLORE"
 `;
 
-it("the commands in the local development guide work", async (context) => {
-  const missing = missingProgram(["ip", "curl"]);
+it.for([
+  { block: "transfer", programs: [], output: /dev-0 released the lock; dev-2 holds it now/u },
+  { block: "job", programs: ["go"], output: /^report +failed [^]*has ended in dev-0: succeeded/mu },
+])("the commands in the local development guide work: $block", async ({ block, programs, output }, context) => {
+  const missing = missingProgram(["ip", "curl", ...programs]);
   context.skip(missing !== null, `needs ${missing}`);
   context.skip(spawnSync("unshare", [...MACHINE, "true"]).status !== 0, "needs root to create namespaces");
   const directory = await createTemporaryDirectory();
   onTestFinished(() => directory.remove());
   expect(START_GROUP).toContain(START.trim());
-  const env = { PATH: process.env["PATH"], TMPDIR: directory.path, START_GROUP, EXPLORE };
+  const PATH = `${join(ROOT, "dist")}:${process.env["PATH"]}`;
+  const env = { PATH, TMPDIR: directory.path, START_GROUP, EXPLORE: recipe(block, PAGE) };
   const shell = promisify(execFile)("unshare", [...MACHINE, "sh", "-c", TERMINALS], {
     cwd: ROOT,
     env,
@@ -46,5 +49,5 @@ it("the commands in the local development guide work", async (context) => {
     killSignal: "SIGKILL",
   });
   const { stdout } = await shell;
-  expect(stdout).toContain("dev-0 released the lock; dev-2 holds it now");
+  expect(stdout).toMatch(output);
 });
