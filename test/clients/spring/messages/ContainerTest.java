@@ -8,6 +8,7 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Consumer;
+import org.apache.activemq.ActiveMQConnectionFactory;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -26,6 +27,7 @@ import org.springframework.context.event.ContextClosedEvent;
 import org.springframework.context.event.EventListener;
 import org.springframework.jms.annotation.JmsListener;
 import org.springframework.jms.config.JmsListenerEndpointRegistry;
+import org.springframework.jms.connection.SingleConnectionFactory;
 import org.springframework.jms.core.JmsTemplate;
 import tenure.spring.election.LeadershipRevokedEvent;
 import tenure.testing.FakeSidecar;
@@ -35,9 +37,12 @@ import tenure.testing.FakeSidecar;
 @ExtendWith(OutputCaptureExtension.class)
 class ContainerTest {
     private static final String RECEIVE_TIMEOUT_WARNING = "tenure: spring.jms.listener.receive-timeout is";
+    private static final String BROKER = "vm://localhost?broker.persistent=false&broker.useJmx=false";
     private static final List<String> EVENTS = new CopyOnWriteArrayList<>();
 
     private final FakeSidecar sidecar = FakeSidecar.install();
+    /** The broker stops with its last connection, and a listener's error resets the application's connections. */
+    private final SingleConnectionFactory sender = new SingleConnectionFactory(new ActiveMQConnectionFactory(BROKER));
     private ConfigurableApplicationContext context;
 
     /** Each message names the event until which its handler runs. */
@@ -83,6 +88,7 @@ class ContainerTest {
     void cleanUp() {
         EVENTS.add("finish");
         if (context != null) context.close();
+        sender.destroy();
         sidecar.close();
         EVENTS.clear();
     }
@@ -168,7 +174,7 @@ class ContainerTest {
     /** The handler runs until the revocation, so that the end of the term does not wait for a receive call. */
     private void awaitMessageInProgress() {
         EVENTS.clear();
-        context.getBean(JmsTemplate.class).convertAndSend("orders", "revoked");
+        new JmsTemplate(sender).convertAndSend("orders", "revoked");
         until(() -> EVENTS.contains("working"));
     }
 
@@ -180,7 +186,7 @@ class ContainerTest {
         context = new SpringApplicationBuilder(sources.toArray(Class<?>[]::new))
                 .registerShutdownHook(false)
                 .properties("tenure.election.enabled=true", "spring.jms.listener.auto-startup=false",
-                        "spring.activemq.broker-url=vm://localhost?broker.persistent=false&broker.useJmx=false")
+                        "spring.activemq.broker-url=" + BROKER)
                 .properties(settings)
                 .run();
     }
@@ -191,7 +197,7 @@ class ContainerTest {
         until(container("orders")::isRunning);
         sidecar.deny(DEFAULT_LOCK);
 
-        context.getBean(JmsTemplate.class).convertAndSend(queue, untilEvent);
+        new JmsTemplate(sender).convertAndSend(queue, untilEvent);
         until(() -> EVENTS.contains("working"));
     }
 
