@@ -9,8 +9,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.19.0
-    helm.sh/chart: tenure-0.19.0
+    app.kubernetes.io/version: 0.20.0
+    helm.sh/chart: tenure-0.20.0
 spec:
   maxUnavailable: 1
   selector:
@@ -31,8 +31,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.19.0
-    helm.sh/chart: tenure-0.19.0
+    app.kubernetes.io/version: 0.20.0
+    helm.sh/chart: tenure-0.20.0
     tenure/group: app
   annotations:
     helm.sh/resource-policy: keep
@@ -50,8 +50,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.19.0
-    helm.sh/chart: tenure-0.19.0
+    app.kubernetes.io/version: 0.20.0
+    helm.sh/chart: tenure-0.20.0
 data:
   worker.mjs: | (as in charts/tenure/scripts)
 ---
@@ -65,8 +65,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.19.0
-    helm.sh/chart: tenure-0.19.0
+    app.kubernetes.io/version: 0.20.0
+    helm.sh/chart: tenure-0.20.0
     tenure/group: app
   annotations:
     helm.sh/resource-policy: keep
@@ -90,8 +90,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.19.0
-    helm.sh/chart: tenure-0.19.0
+    app.kubernetes.io/version: 0.20.0
+    helm.sh/chart: tenure-0.20.0
     tenure/group: app
   annotations:
     helm.sh/resource-policy: keep
@@ -112,8 +112,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.19.0
-    helm.sh/chart: tenure-0.19.0
+    app.kubernetes.io/version: 0.20.0
+    helm.sh/chart: tenure-0.20.0
     tenure/group: app
 spec:
   type: ClusterIP
@@ -137,8 +137,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.19.0
-    helm.sh/chart: tenure-0.19.0
+    app.kubernetes.io/version: 0.20.0
+    helm.sh/chart: tenure-0.20.0
 spec:
   serviceName: "app-peers"
   podManagementPolicy: Parallel
@@ -172,7 +172,7 @@ spec:
           type: RuntimeDefault
       initContainers:
         - name: tenure
-          image: "tenure:0.19.0"
+          image: "tenure:0.20.0"
           imagePullPolicy: IfNotPresent
           resources:
             limits:
@@ -259,7 +259,7 @@ spec:
           restartPolicy: Always
       containers:
         - name: app
-          image: "tenure:0.19.0"
+          image: "tenure:0.20.0"
           imagePullPolicy: IfNotPresent
           command: [node, /opt/worker/worker.mjs]
           env:
@@ -327,8 +327,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.19.0
-    helm.sh/chart: tenure-0.19.0
+    app.kubernetes.io/version: 0.20.0
+    helm.sh/chart: tenure-0.20.0
 spec:
   isCA: true
   commonName: tenure peers CA
@@ -349,8 +349,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.19.0
-    helm.sh/chart: tenure-0.19.0
+    app.kubernetes.io/version: 0.20.0
+    helm.sh/chart: tenure-0.20.0
 spec:
   secretName: "app-peers-tls"
   # Flagger would give the serving pods a copy of the Secret, which misses a renewal.
@@ -378,8 +378,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.19.0
-    helm.sh/chart: tenure-0.19.0
+    app.kubernetes.io/version: 0.20.0
+    helm.sh/chart: tenure-0.20.0
 spec:
   selfSigned: {}
 ---
@@ -393,8 +393,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.19.0
-    helm.sh/chart: tenure-0.19.0
+    app.kubernetes.io/version: 0.20.0
+    helm.sh/chart: tenure-0.20.0
 spec:
   ca: { secretName: app-peers-issuer }
 ---
@@ -408,8 +408,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.19.0
-    helm.sh/chart: tenure-0.19.0
+    app.kubernetes.io/version: 0.20.0
+    helm.sh/chart: tenure-0.20.0
   annotations:
     helm.sh/hook: test
     helm.sh/hook-weight: "-1"
@@ -427,8 +427,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.19.0
-    helm.sh/chart: tenure-0.19.0
+    app.kubernetes.io/version: 0.20.0
+    helm.sh/chart: tenure-0.20.0
     sidecar.istio.io/inject: "false"
     tenure/test: app
   annotations:
@@ -441,7 +441,7 @@ spec:
   enableServiceLinks: false
   containers:
     - name: holder
-      image: "tenure:0.19.0"
+      image: "tenure:0.20.0"
       imagePullPolicy: IfNotPresent
       resources:
         limits:

@@ -9,8 +9,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.19.0
-    helm.sh/chart: tenure-0.19.0
+    app.kubernetes.io/version: 0.20.0
+    helm.sh/chart: tenure-0.20.0
 spec:
   maxUnavailable: 1
   selector:
@@ -31,8 +31,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.19.0
-    helm.sh/chart: tenure-0.19.0
+    app.kubernetes.io/version: 0.20.0
+    helm.sh/chart: tenure-0.20.0
 automountServiceAccountToken: false
 ---
 # Source: tenure/templates/rights.yaml
@@ -45,8 +45,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.19.0
-    helm.sh/chart: tenure-0.19.0
+    app.kubernetes.io/version: 0.20.0
+    helm.sh/chart: tenure-0.20.0
     tenure/group: app
   annotations:
     helm.sh/resource-policy: keep
@@ -64,8 +64,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.19.0
-    helm.sh/chart: tenure-0.19.0
+    app.kubernetes.io/version: 0.20.0
+    helm.sh/chart: tenure-0.20.0
 data:
   worker.mjs: | (as in charts/tenure/scripts)
 ---
@@ -79,8 +79,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.19.0
-    helm.sh/chart: tenure-0.19.0
+    app.kubernetes.io/version: 0.20.0
+    helm.sh/chart: tenure-0.20.0
 rules:
   # RBAC cannot restrict `create` to a resource name.
   - { apiGroups: [""], resources: [secrets], verbs: [create] }
@@ -96,8 +96,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.19.0
-    helm.sh/chart: tenure-0.19.0
+    app.kubernetes.io/version: 0.20.0
+    helm.sh/chart: tenure-0.20.0
     tenure/group: app
   annotations:
     helm.sh/resource-policy: keep
@@ -121,8 +121,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.19.0
-    helm.sh/chart: tenure-0.19.0
+    app.kubernetes.io/version: 0.20.0
+    helm.sh/chart: tenure-0.20.0
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: app-certs }
 subjects:
   - { kind: ServiceAccount, name: app-certs, namespace: "default" }
@@ -137,8 +137,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.19.0
-    helm.sh/chart: tenure-0.19.0
+    app.kubernetes.io/version: 0.20.0
+    helm.sh/chart: tenure-0.20.0
     tenure/group: app
   annotations:
     helm.sh/resource-policy: keep
@@ -159,8 +159,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.19.0
-    helm.sh/chart: tenure-0.19.0
+    app.kubernetes.io/version: 0.20.0
+    helm.sh/chart: tenure-0.20.0
     tenure/group: app
 spec:
   type: ClusterIP
@@ -184,8 +184,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.19.0
-    helm.sh/chart: tenure-0.19.0
+    app.kubernetes.io/version: 0.20.0
+    helm.sh/chart: tenure-0.20.0
 spec:
   serviceName: "app-peers"
   podManagementPolicy: Parallel
@@ -219,7 +219,7 @@ spec:
           type: RuntimeDefault
       initContainers:
         - name: tenure
-          image: "tenure:0.19.0"
+          image: "tenure:0.20.0"
           imagePullPolicy: IfNotPresent
           resources:
             limits:
@@ -306,7 +306,7 @@ spec:
           restartPolicy: Always
       containers:
         - name: app
-          image: "tenure:0.19.0"
+          image: "tenure:0.20.0"
           imagePullPolicy: IfNotPresent
           command: [node, /opt/worker/worker.mjs]
           env:
@@ -374,8 +374,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.19.0
-    helm.sh/chart: tenure-0.19.0
+    app.kubernetes.io/version: 0.20.0
+    helm.sh/chart: tenure-0.20.0
     tenure/certificates: app
   annotations:
     # Unless Argo CD prunes, the Job of the previous version remains.
@@ -400,7 +400,7 @@ spec:
       enableServiceLinks: false
       containers:
         - name: certificates
-          image: "tenure:0.19.0"
+          image: "tenure:0.20.0"
           imagePullPolicy: IfNotPresent
           resources:
             limits:
@@ -445,8 +445,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.19.0
-    helm.sh/chart: tenure-0.19.0
+    app.kubernetes.io/version: 0.20.0
+    helm.sh/chart: tenure-0.20.0
 spec:
   schedule: "0 3 17 1,7 *"
   concurrencyPolicy: Forbid
@@ -470,7 +470,7 @@ spec:
           enableServiceLinks: false
           containers:
             - name: certificates
-              image: "tenure:0.19.0"
+              image: "tenure:0.20.0"
               imagePullPolicy: IfNotPresent
               resources:
                 limits:
@@ -516,8 +516,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.19.0
-    helm.sh/chart: tenure-0.19.0
+    app.kubernetes.io/version: 0.20.0
+    helm.sh/chart: tenure-0.20.0
   annotations:
     helm.sh/hook: test
     helm.sh/hook-weight: "-1"
@@ -535,8 +535,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.19.0
-    helm.sh/chart: tenure-0.19.0
+    app.kubernetes.io/version: 0.20.0
+    helm.sh/chart: tenure-0.20.0
     sidecar.istio.io/inject: "false"
     tenure/test: app
   annotations:
@@ -549,7 +549,7 @@ spec:
   enableServiceLinks: false
   containers:
     - name: holder
-      image: "tenure:0.19.0"
+      image: "tenure:0.20.0"
       imagePullPolicy: IfNotPresent
       resources:
         limits:
