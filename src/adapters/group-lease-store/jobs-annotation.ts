@@ -55,11 +55,11 @@ export class JobsAnnotation {
   }
 }
 
-/** The most complete form comes first. The last one is what the previous release writes. */
+/** The most complete form comes first. */
 function formsOf({ jobs, marks }: GroupRecord): readonly Encoded[] {
   if (jobs !== undefined) {
     const release = encodeRelease(jobs, MAX_LEASE_JOBS_BYTES);
-    return release.plain === undefined ? [release] : [release, release.plain];
+    return (release.text ?? "").length <= MAX_MARKS_BYTES ? [release] : [release, encodeRelease(jobs, MAX_MARKS_BYTES)];
   }
 
   if (marks === undefined) return [{ text: undefined, omitted: 0 }];

@@ -6,4 +6,4 @@
  */
 export const PROTOCOL_REVISION = 11;
 /** The revision of the previous release. A peer with an earlier one is refused like a peer with another protocol. */
-export const MIN_PROTOCOL_REVISION = 10;
+export const MIN_PROTOCOL_REVISION = 11;

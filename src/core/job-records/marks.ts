@@ -33,7 +33,7 @@ function isOutdated(current: JobRecord, { schedule }: JobRecord, wallMs: number)
 }
 
 /** The pod that has found a miss may have an outdated record, so the leader's own decides. */
-export function isNewMiss(
+function isNewMiss(
   record: JobRecord,
   [firstAt, lastAt]: readonly [number, number, ...number[]],
   wallMs: number,

@@ -1,18 +1,13 @@
 /** Sends the marks, misses and terms of this pod's schedules to the Raft leader (J16). */
 import { MAX_JOB_RECORDS } from "../../../base/limits.ts";
 import type { MonotonicMs } from "../../../base/types.ts";
-import { isNewMiss } from "../../../core/job-records/marks.ts";
 import { emptyRecord, type JobRecord } from "../../../core/job-records/table.ts";
 import type { Clock } from "../../../ports/clock.ts";
 import type { NodeEvent } from "../../../ports/observer.ts";
 import { unixMs } from "../../../ports/wall-clock.ts";
-import { MissedRuns } from "../missed-runs.ts";
 import type { JobOperations } from "../operations.ts";
 import { MAX_WAIT_MS, type Plan } from "./plan.ts";
 import type { Terms } from "./terms.ts";
-
-/** The pod reports a miss that a leader of the previous release, or one with a full table, has not recorded. */
-const MISS_DELAY_MS = 10_000;
 
 export interface RecorderOptions {
   readonly podName: string;
@@ -29,14 +24,12 @@ export interface Submitted {
 
 export class ScheduleRecorder {
   readonly #options: RecorderOptions;
-  readonly #missed: MissedRuns;
   /** The number of changes that the leader has not answered yet. */
   #unanswered = 0;
   #fullAt = -Infinity;
 
   constructor(options: RecorderOptions) {
     this.#options = options;
-    this.#missed = new MissedRuns(options);
   }
 
   /** Whether the leader has recently had no room for a new schedule. */
@@ -45,8 +38,6 @@ export class ScheduleRecorder {
   }
 
   /**
-   * Uses `restore`, because a leader of the previous release would reject a new kind of operation.
-   *
    * @param terms null if the record does not need them
    * @param last the result for the caller's previous plan
    */
@@ -75,16 +66,8 @@ export class ScheduleRecorder {
       ({ kind }) => {
         this.#unanswered -= 1;
         if (kind === "full") this.#fullAt = clock.monotonic();
-        // A pod that the leader does not hear has an outdated record, and would report runs that have started.
-        if (missed !== undefined && last?.key !== key) this.#reportUnlessRecorded(name, missed);
       },
     );
     return { key, at };
-  }
-
-  #reportUnlessRecorded(name: string, [dueAt, lastDueAt]: NonNullable<Plan["missed"]>): void {
-    const isSettled = (record: JobRecord): boolean =>
-      !isNewMiss(record, [dueAt, lastDueAt], unixMs(this.#options.clock));
-    this.#missed.expect({ name, dueAt, ...(lastDueAt > dueAt && { lastDueAt }) }, isSettled, MISS_DELAY_MS);
   }
 }

@@ -52,11 +52,11 @@ it("a write succeeds even if any annotation is rejected", async () => {
   expect(await serverWith(0).write(marked(1))).toBeUndefined();
 });
 
-it("a rejected release is repeated without its compressed copy", async () => {
-  const { events, write } = serverWith(65_536);
-  const { jobs = [] } = decodeJobs(await write({ ...GROUP, isReleased: true, jobs: schedules(1_000) }));
+it("a rejected release is repeated within the limit of the marks", async () => {
+  const { events, write } = serverWith(20_480);
+  const { jobs = [] } = decodeJobs(await write({ ...GROUP, isReleased: true, jobs: schedules(2_000) }));
   expect(jobs.length).toBeGreaterThan(300);
-  expect(events).toMatchObject([{ kind: "jobRecordsOmitted", count: 1_000 - jobs.length }]);
+  expect(events).toMatchObject([{ kind: "jobRecordsOmitted", count: 2_000 - jobs.length }]);
 });
 
 it("a write that may have had an effect is not repeated", async () => {
