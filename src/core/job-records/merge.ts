@@ -1,24 +1,53 @@
 /** Combines two records of one job (J5). Each function returns what `current` has, unless `other` adds to it. */
+import { MAX_JOB_CLOCK_LEAD_MS } from "../../base/limits.ts";
 import { prevailingAttempt } from "./attempts.ts";
 import { type History, historyOf, type ListedRun, trimmed, withHistory, withRun } from "./history.ts";
-import { mergeMarks, withoutWithdrawal } from "./marks.ts";
-import { isRequested, mergeSteering } from "./steering.ts";
-import { isRunning, type JobRecord, MEMORY_FIELDS, memoryOf, type RunState } from "./table.ts";
+import { isRequested } from "./last-run.ts";
+import { withoutWithdrawal } from "./marks.ts";
+import { latestSuccess } from "./results.ts";
+import { isPaused } from "./steering.ts";
+import {
+  credibleMemory,
+  isRunning,
+  type JobRecord,
+  MEMORY_FIELDS,
+  memoryOf,
+  type MemoryValues,
+  type RunState,
+} from "./table.ts";
+import { acceptedUpdate, hasNewMiss } from "./updates.ts";
 
-/**
- * @param other a record from another group, or an empty one with which a pod changes the job's schedule (J16, J20, J21)
- */
+/** @param other a record from another group, or a pod's update */
 export function mergeRecords(current: JobRecord | undefined, other: JobRecord, wallMs = Infinity): JobRecord {
   if (current === undefined) return other;
   // The doubt about a withdrawal must outlast the copies that lack it (J19).
   const isDoubted = other.run === current.run && (other.dueAt ?? Infinity) <= (current.doubtUntil ?? -1);
   const merged = mergeRuns(current, isDoubted ? withoutWithdrawal(other) : other);
-  const memory = { ...mergeMarks(current, other, merged, wallMs), ...mergeSteering(current, other, wallMs) };
+  const memory = { ...mergeMemory(current, other, merged, wallMs), ...acceptedUpdate(current, other, wallMs) };
   if (MEMORY_FIELDS.every((field) => merged[field] === memory[field])) return merged;
 
   // A request is the only field that a merger can remove.
   const { request: _, ...rest } = merged;
   return { ...rest, ...memoryOf(memory) };
+}
+
+/** @param newer the record that has the later run */
+function mergeMemory(current: JobRecord, other: JobRecord, newer: JobRecord, wallMs: number): MemoryValues {
+  const doubtOf = (record: JobRecord): number => credibleMemory(record, wallMs + MAX_JOB_CLOCK_LEAD_MS).doubtUntil ?? 0;
+  const hasLaterPause = (other.pause?.[0] ?? -1) > (current.pause?.[0] ?? -1);
+  // A pause cancels a request that has not started.
+  const ownRequest = hasLaterPause && isPaused(other) && !isRequested(current) ? undefined : current.request;
+  return {
+    schedule: newer.schedule ?? current.schedule ?? other.schedule,
+    missed: hasNewMiss(current, other, wallMs) ? other.missed : current.missed,
+    doubtUntil: doubtOf(other) > doubtOf(current) ? other.doubtUntil : current.doubtUntil,
+    terms: current.terms ?? other.terms,
+    since: current.since ?? other.since,
+    pause: hasLaterPause ? other.pause : current.pause,
+    request: other.startedAt > current.startedAt ? other.request : ownRequest,
+    succeeded: latestSuccess(current.succeeded, other.succeeded),
+    failedDue: (other.failedDue ?? -1) > (current.failedDue ?? -1) ? other.failedDue : current.failedDue,
+  };
 }
 
 function mergeRuns(current: JobRecord, other: JobRecord): JobRecord {

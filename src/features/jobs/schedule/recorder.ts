@@ -1,7 +1,7 @@
 /** Sends the marks, misses and terms of this pod's schedules to the Raft leader (J16). */
 import { MAX_JOB_RECORDS } from "../../../base/limits.ts";
 import type { MonotonicMs } from "../../../base/types.ts";
-import { emptyRecord, type JobRecord } from "../../../core/job-records/table.ts";
+import { updateOperation } from "../../../core/job-records/updates.ts";
 import type { Clock } from "../../../ports/clock.ts";
 import type { NodeEvent } from "../../../ports/observer.ts";
 import { unixMs } from "../../../ports/wall-clock.ts";
@@ -54,15 +54,14 @@ export class ScheduleRecorder {
       jobs.submit(() => ({ kind: "finish", name, ...abandoned, durationMs: null, givesUp: true }));
 
     const now = unixMs(clock);
-    const record: JobRecord = {
-      ...emptyRecord(name, podName),
+    const operation = updateOperation(name, podName, {
       ...(mark && { schedule: mark }),
       ...(missed && { missed: [...missed, now] }),
       ...(terms && { terms, since: now }),
-    };
+    });
     this.#unanswered += 1;
     jobs.submit(
-      () => ({ kind: "restore", record }),
+      () => operation,
       ({ kind }) => {
         this.#unanswered -= 1;
         if (kind === "full") this.#fullAt = clock.monotonic();

@@ -1,6 +1,7 @@
 /** Decides when a caller writes its expression, zone and attempts into the record, for the other pods to list. */
 import { MAX_SCHEDULE_TEXT } from "../../../base/limits.ts";
-import { isBusy, isPaused } from "../../../core/job-records/steering.ts";
+import { isBusy } from "../../../core/job-records/last-run.ts";
+import { isPaused } from "../../../core/job-records/steering.ts";
 import type { JobRecord, ScheduleMemory } from "../../../core/job-records/table.ts";
 import { type Calendar, isOnSchedule, OTHER_MARK_MS, type Schedule } from "./plan.ts";
 

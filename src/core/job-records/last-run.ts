@@ -1,0 +1,35 @@
+/**
+ * The state machine of a job's last run, and who has started that run. The record stores neither directly.
+ *
+ *     none, ended ──claim──► running ──success, or end of the last attempt──► ended
+ *                             ▲   │                                             ▲
+ *                next attempt │   │ failure, interruption or withdrawal         │ given up
+ *                             │   ▼                                             │
+ *                            waiting ───────────────────────────────────────────┘
+ */
+import { awaitsAttempt } from "./attempts.ts";
+import { isRunning, type JobRecord } from "./table.ts";
+
+/** Whether the last run is running or waiting. */
+export function isBusy(record: JobRecord): boolean {
+  return isRunning(record.state) || awaitsAttempt(record);
+}
+
+/** A withdrawn attempt is stored as a failure without a duration (J15). */
+export function isWithdrawn({ state, durationMs, attemptsLeft = 0 }: JobRecord): boolean {
+  return state === "failed" && durationMs === undefined && attemptsLeft > 0;
+}
+
+/** Whether the last run is an attempt of an operator's latest request. */
+export function isRequested({ request, dueAt, run }: JobRecord): boolean {
+  return request !== undefined && request[0] === dueAt && request[1] !== run;
+}
+
+/**
+ * The occurrences that fell due up to this time merge into the next run (J16). Only the schedule's own run excuses any,
+ * because one by hand may be for another date, and only if it has not crashed.
+ */
+export function excusedUntil(record: JobRecord): number {
+  const { attemptsLeft, startedAt, durationMs } = record;
+  return attemptsLeft === undefined || durationMs === undefined || isRequested(record) ? 0 : startedAt + durationMs;
+}
