@@ -400,6 +400,22 @@ describe("an operator", () => {
     expect(await settled(scheduled, run(scheduled, 0, scheduled.dueAt, true))).toMatchObject({ outcome: "succeeded" });
   });
 
+  it.each([
+    { rollout: "undone", removed: 1, remaining: 0 },
+    { rollout: "complete", removed: 0, remaining: 1 },
+  ])("sees the schedule that remains once a rollout is $rollout", async ({ removed, remaining }) => {
+    const scheduled = await afterFirstRun(1, dailyAt(0, "*"));
+    const { world, clients } = scheduled;
+    scheduled.setClocks(scheduled.dueAt + 9 * HOUR_MS);
+    await world.add(1);
+    scheduled.follow(1, dailyAt(1, "*"));
+    await world.run(10_000);
+    clients.get(removed)?.stop();
+    await world.stop(removed);
+    await world.run(10_000);
+    expect(scheduled.jobs(remaining).list().schedules).toMatchObject([{ cron: `0 ${remaining} * * *` }]);
+  });
+
   it("does not repeat a night in progress at the time of an undone schedule", async () => {
     const scheduled = await afterUndoneRollout("*", { work: () => ({ workMs: MINUTE_MS, outcome: "succeeded" }) });
     const tomorrow = scheduled.dueAt + DAY_MS;
