@@ -60,8 +60,8 @@ export function hasNewMiss(record: JobRecord, other: ScheduleMemory, wallMs: num
 }
 
 /**
- * The miss of a pod with an outdated record can begin with occurrences that have started. Its caller has given the
- * others up, so they would go unreported if the leader refused all of it.
+ * The miss of a pod with an outdated record can begin with occurrences that have started. Its caller's next run
+ * settles the others, so they would go unreported if the leader refused all of it.
  */
 export function withOwedMiss(sent: JobOperation, current: JobRecord | undefined, wallMs: number): JobOperation {
   const update = updateIn(sent);
