@@ -59,6 +59,26 @@ describe("an operator", () => {
     expect(await settled(scheduled, run(scheduled, 1, scheduled.dueAt))).toBe("job_would_repeat");
   });
 
+  it("reads from the history which nights still need a backfill", async () => {
+    const scheduled = await afterFirstRun(1);
+    const skipTo = async (offsetMs: number): Promise<void> => {
+      scheduled.setClocks(scheduled.dueAt + offsetMs);
+      await scheduled.world.run(10_000);
+    };
+    const nightOf = (at: number): number => (at - scheduled.dueAt) / DAY_MS;
+    const misses = () =>
+      (scheduled.jobs(0).list("report").history ?? [])
+        .filter(({ outcome }) => outcome === "missed")
+        .map(({ dueAt, lastDueAt = dueAt, mayHaveRun = false }) => [nightOf(dueAt), nightOf(lastDueAt), mayHaveRun]);
+
+    for (const offsetMs of [1.5 * DAY_MS, 2 * DAY_MS, 5.5 * DAY_MS]) await skipTo(offsetMs);
+    await settled(scheduled, run(scheduled, 0, scheduled.dueAt + 4 * DAY_MS));
+    expect(misses()).toEqual([5, 3, 1].map((night) => [night, night, false]));
+
+    for (let night = 6; night <= 14; night += 1) await skipTo(night * DAY_MS);
+    expect(misses()).toEqual([[3, 5, true]]);
+  });
+
   it("gets the outcome of a run whose pod is lost", async () => {
     const work: Options["work"] = ({ attemptsLeft, dueAt }) =>
       attemptsLeft === 1 && dueAt % DAY_MS !== 0 ? ENDLESS() : { workMs: 5, outcome: "succeeded" };
