@@ -79,7 +79,7 @@ export class ScheduleClient {
     try {
       return { plan: jobs.plan(name, schedule, this.#cursor), now: unixMs(sidecar.clock) };
     } catch (error) {
-      // The call fails in a Job's pod and outside a full group, and the restarted process has no cursor.
+      // The call fails in a Job's pod, and the restarted process has no cursor.
       if (!(error instanceof TenureError)) throw error;
       this.#cursor = null;
       return null;
