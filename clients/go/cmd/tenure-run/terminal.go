@@ -18,6 +18,15 @@ func mindTerminal() {
 	}
 }
 
+// hasTerminal is also true if the standard input has been redirected, as in a script's background job.
+func hasTerminal() bool {
+	terminal, err := syscall.Open("/dev/tty", syscall.O_RDONLY|syscall.O_NONBLOCK|syscall.O_CLOEXEC, 0)
+	if err == nil {
+		_ = syscall.Close(terminal)
+	}
+	return err == nil
+}
+
 // isInForeground is false without a terminal, and in a process that a shell has started with "&".
 func isInForeground() bool { return foreground() == syscall.Getpgrp() }
 
