@@ -315,6 +315,8 @@ describe("an operator", () => {
     await pods.run(0, { ...due(), ...repair, workMs: 5_000 });
     expect(scheduled.jobs(0).sample().failedJobs).toEqual([{ name: "report", outcome: "failed" }]);
     await world.run(6_000);
+    expect(scheduled.jobs(0).sample().failedJobs).toHaveLength(hasDue ? 1 : 0);
+    scheduled.setClocks(pods.now() + HOUR_MS);
     expect(scheduled.jobs(0).sample().failedJobs).toEqual([]);
     expect(pods.records(0)[0]).not.toHaveProperty("failedDue");
   });

@@ -109,16 +109,16 @@ describe.skipIf(BROWSER === null)("the status page's jobs (needs chromium)", () 
 
   it("lists the problems first, and promises no run that cannot start", async () => {
     const page = await openTroubledPage();
-    const troubled = ["export", "invoices", "mailing", "cleanup", "sync"];
+    const troubled = ["cleanup", "export", "invoices", "mailing", "sync"];
     expect((await column(page, "Job")).slice(0, 6)).toEqual([...troubled, "tenant-0"]);
     expect(await page.locator("#jobs .trouble button").allTextContents()).toEqual(troubled);
     expect((await column(page, "State")).slice(0, 4)).toEqual([
+      "overdue (last run succeeded)",
       "stuck",
       "running (attempt 2 of 3, an earlier occurrence failed)",
       "may have run",
-      "overdue",
     ]);
-    const [stuck, , , overdue] = await column(page, "Next run");
+    const [overdue, stuck] = await column(page, "Next run");
     expect([stuck, overdue]).toEqual(["after this run", "overdue since 2027-01-05T02:30:00+01:00"]);
     expect(await page.locator("#job-problems").textContent()).toBe("5 scheduled jobs need attention.");
     expect(await page.locator("#job-warnings").textContent()).toContain('2 schedules have the name "sync"');

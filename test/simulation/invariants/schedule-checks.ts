@@ -80,10 +80,6 @@ export class ScheduleChecks {
     return this.#occurrences.get(dueAt)?.runs.length ?? 0;
   }
 
-  hasSucceededAfter(dueAt: number): boolean {
-    return this.#lastListedSuccess > dueAt;
-  }
-
   /** Returns the function to call when the run ends. */
   onStart(
     machine: Machine,

@@ -5,8 +5,6 @@
 import type { MetricFactory } from "../../../src/adapters/ops/metric-factory.ts";
 import { jobMetrics } from "../../../src/features/jobs/metrics.ts";
 import type { NodeEvent } from "../../../src/ports/observer.ts";
-import { EPOCH_2025_MS } from "../../../src/ports/wall-clock.ts";
-import { WALL_EPOCH_MS } from "../engine/clocks.ts";
 import type { Environment } from "../engine/environment.ts";
 import { featuresOf } from "../engine/features.ts";
 import type { NodeProcess } from "../engine/node-process.ts";
@@ -19,40 +17,34 @@ class Target {
   readonly #sidecar: NodeProcess;
   readonly #metrics: ReturnType<ReturnType<typeof jobMetrics>>;
   readonly #gauges = new Map<string, (readonly [Labels, number])[]>();
-  /** The sum of the counters whose increase raises the alert. */
-  #alertCount = 0;
 
   constructor(sidecar: NodeProcess) {
     this.#sidecar = sidecar;
     const gauge = (name: string) => ({
       reset: () => this.#gauges.delete(name),
       set: (labels: Labels | number, value = 0) =>
-        this.#gauges.set(name, typeof labels === "number" ? [[{}, labels]] : [...this.series(name), [labels, value]]),
+        this.#gauges.set(name, typeof labels === "number" ? [[{}, labels]] : [...this.#series(name), [labels, value]]),
     });
-    const counter = (name: string) => ({
-      inc: ({ outcome }: Labels = {}, amount = 1) => {
-        const isFailure = name === "tenure_job_runs_total" && (outcome === "failed" || outcome === "interrupted");
-        if (isFailure || name === "tenure_job_missed_runs_total") this.#alertCount += amount;
-      },
-    });
-    const factory = { gauge, counter } as unknown as MetricFactory;
+    const factory = { gauge, counter: () => ({ inc: () => {} }) } as unknown as MetricFactory;
     this.#metrics = jobMetrics(() => featuresOf(this.#sidecar.node).jobs.sample())(factory);
   }
 
-  /** Returns whether the event has increased a counter of the alert. */
-  observe(event: NodeEvent): boolean {
-    const before = this.#alertCount;
+  observe(event: NodeEvent): void {
     this.#metrics.observe?.(event);
-    return this.#alertCount > before;
   }
 
-  scrape(): void {
+  /** Returns the names for which the rule fires. */
+  scrape(): ReadonlySet<string | undefined> {
     this.#gauges.clear();
     // The job metrics take their own sample.
     this.#metrics.update(undefined as never);
+    const series = ["tenure_job_failed", "tenure_job_recent_failure_timestamp_seconds"].flatMap((name) =>
+      this.#series(name),
+    );
+    return new Set(series.filter(([, value]) => value > 0).map(([{ name }]) => name));
   }
 
-  series(name: string): readonly (readonly [Labels, number])[] {
+  #series(name: string): readonly (readonly [Labels, number])[] {
     return this.#gauges.get(name) ?? [];
   }
 }
@@ -60,11 +52,7 @@ class Target {
 /** A log line about occurrences that have not succeeded. It needs a later scrape to reach anybody. */
 interface Report {
   readonly job: ScheduleChecks;
-  readonly sidecar: NodeProcess;
   readonly span: readonly [firstAt: number, lastAt: number];
-  readonly isMiss: boolean;
-  readonly isCounted: boolean;
-  readonly loggedAt: number;
 }
 
 export class JobScraper {
@@ -83,7 +71,6 @@ export class JobScraper {
     this.#env.scheduler.after(intervalMs, () => {
       if (this.#isStopped) return;
       for (const { sidecar, paused } of this.#env.machines) if (sidecar !== null && !paused) this.#scrape(sidecar);
-      this.#excuseLostCounters();
       this.start(intervalMs);
     });
   }
@@ -99,49 +86,31 @@ export class JobScraper {
 
     const isMiss = event.kind === "jobMissed";
     const span = [event.dueAt, (isMiss ? event.lastDueAt : undefined) ?? event.dueAt] as const;
-    const isCounted = this.#targetOf(sidecar).observe(event);
+    this.#targetOf(sidecar).observe(event);
     if (isMiss) job.onMissLogged(sidecar, span, "mayHaveRun" in event);
     else if (event.outcome === "interrupted") job.onInterruptionLogged(event.dueAt);
 
-    const loggedAt = EPOCH_2025_MS + WALL_EPOCH_MS + this.#env.scheduler.nowMs;
-    if (isMiss || isCounted) this.#unseen.push({ job, sidecar, span, isMiss, isCounted, loggedAt });
+    const isFinal = !isMiss && event.attemptsLeft === undefined;
+    if (isMiss || (isFinal && (event.outcome === "failed" || event.outcome === "interrupted")))
+      this.#unseen.push({ job, span });
   }
 
   #scrape(sidecar: NodeProcess): void {
-    const target = this.#targetOf(sidecar);
-    target.scrape();
-    const lastMissAt = 1_000 * (target.series("tenure_job_last_miss_timestamp_seconds")[0]?.[1] ?? 0);
-    const failing = new Set(target.series("tenure_job_failed").map(([{ name }]) => name));
+    const failing = this.#targetOf(sidecar).scrape();
 
     for (const job of this.#jobs) {
       const { statuses = [], history = [] } = featuresOf(sidecar.node).jobs.list(job.name);
       if (statuses.length > 0) job.onListed(sidecar);
       for (const { dueAt, lastDueAt = dueAt, outcome } of history) {
-        const isFailure = outcome === "failed" || outcome === "interrupted";
+        const isFailure = outcome === "failed" || outcome === "interrupted" || outcome === "missed";
         if (outcome === "succeeded") job.onSuccessListed(sidecar, dueAt);
-        else if (outcome === "missed" ? lastMissAt > 0 : isFailure && failing.has(job.name))
-          job.onAlert([dueAt, lastDueAt]);
+        else if (isFailure && failing.has(job.name)) job.onAlert([dueAt, lastDueAt]);
       }
     }
 
     // The record lists only the latest miss, and the log has those before it.
-    this.#unseen = this.#unseen.filter(({ job, span, isMiss, isCounted, loggedAt, sidecar: source }) => {
-      const isSeen = (isCounted && source === sidecar) || failing.has(job.name) || (isMiss && lastMissAt > loggedAt);
-      if (isSeen) job.onAlert(span);
-      return !isSeen;
-    });
-  }
-
-  /**
-   * The named alert ends with the next success, so a failure that no scrape has seen by then is left to a counter. That
-   * counter is lost if its process ends before the next scrape.
-   */
-  #excuseLostCounters(): void {
-    this.#unseen = this.#unseen.filter(({ job, span, isMiss, sidecar }) => {
-      const isLost = !isMiss && sidecar.ended && job.hasSucceededAfter(span[1]);
-      if (isLost) job.onAlert(span);
-      return !isLost;
-    });
+    for (const { job, span } of this.#unseen) if (failing.has(job.name)) job.onAlert(span);
+    this.#unseen = this.#unseen.filter(({ job }) => !failing.has(job.name));
   }
 
   #targetOf(sidecar: NodeProcess): Target {

@@ -1,0 +1,43 @@
+import { describe, expect, it } from "vitest";
+import { withHistory } from "../../../../src/core/job-records/history.ts";
+import { emptyRecord, type JobRecord, type RunState } from "../../../../src/core/job-records/table.ts";
+import { attentionOf, isRepaired } from "../../../../src/features/jobs/attention.ts";
+
+const HOUR_MS = 3_600_000;
+const DAY_MS = 24 * HOUR_MS;
+const ENDED_AT = 10 * DAY_MS + 2 * HOUR_MS;
+
+/** The states of the nights up to the tenth, whose run took two hours. A night without a state is not listed. */
+function recordOf(states: readonly (RunState | null)[], more: Partial<JobRecord> = {}): JobRecord {
+  const runs = states.flatMap((state, at) => {
+    const run = 11 - states.length + at;
+    return state === null ? [] : [{ dueAt: run * DAY_MS, run, state }];
+  });
+  const last = { run: 10, dueAt: 10 * DAY_MS, startedAt: 10 * DAY_MS, durationMs: 2 * HOUR_MS };
+  const record = { ...emptyRecord("report", "app-0"), ...last, state: "succeeded", ...more } as const;
+  return withHistory(record, { runs, floor: more.floor ?? null });
+}
+
+const MISSED = { missed: [8 * DAY_MS, 9 * DAY_MS, 10 * DAY_MS] } as const;
+
+describe("a job whose last run has succeeded", () => {
+  it.for<readonly [string, JobRecord, string | null]>([
+    ["the night before has failed", recordOf(["failed", "succeeded"]), "failed"],
+    ["the night before was interrupted", recordOf(["interrupted", "succeeded"]), "interrupted"],
+    ["an older night has failed", recordOf(["failed", "succeeded", "succeeded"]), null],
+    ["two nights were missed", recordOf([null, null, "succeeded"], MISSED), "missed"],
+    ["only the first of them was repeated", recordOf(["succeeded", null, "succeeded"], MISSED), "missed"],
+    ["both were repeated", recordOf(["succeeded", "succeeded", "succeeded"], MISSED), null],
+    ["their reruns may have left the history", recordOf(["succeeded"], { ...MISSED, floor: 9 * DAY_MS }), null],
+  ])("needs attention for at most an hour if %s", ([, record, expected]) => {
+    const outcomes = [ENDED_AT, ENDED_AT + HOUR_MS - 1, ENDED_AT + HOUR_MS].map((now) => attentionOf(record, now));
+    expect(outcomes).toEqual([expected, expected, null]);
+  });
+
+  it("has repaired only the occurrences that have succeeded, until it is forgotten", () => {
+    const record = recordOf(["failed", "succeeded"]);
+    const spans = [[10 * DAY_MS], [9 * DAY_MS, 10 * DAY_MS], null];
+    expect(spans.map((span) => isRepaired(record, span))).toEqual([true, false, false]);
+    expect(isRepaired(emptyRecord("report", "app-0"), null)).toBe(true);
+  });
+});
