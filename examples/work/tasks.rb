@@ -65,9 +65,9 @@ def run_task(token, deadline)
   until task.join(0.2) # waits for up to 0.2 s, and raises the task's error if it has failed
     deadline = [deadline, renew(token)].max
   end
-rescue StandardError
-  call("POST", "/resign?token=#{token}&failed=true") # lets a healthy pod take over while this container restarts
-  raise
+rescue StandardError # The task's thread has printed the error. An exit would take the whole pod out of its Services.
+  call("POST", "/resign?token=#{token}&failed=true") # lets a healthy pod take over
+  sleep(2)
 end
 
 token = nil
