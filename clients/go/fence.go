@@ -271,6 +271,7 @@ func (c *fencedCall) check(ctx context.Context, tx *sql.Tx) error {
 	}
 	const format = "the resource %q in the scope %q has the token %d, but this process holds %s with the lower token " +
 		"%d. Either two groups use one scope, two locks protect one resource, or the tokens have restarted, as they do " +
-		"with a new test fake"
+		"with a new test fake. If the other group has stopped writing here, as in a copied database, " +
+		`run "tenure raise-tokens %[3]d" in a sidecar of this one`
 	return errorOf(ErrFence, format, c.resource, c.scope, stored, describeLock(c.hold.Name()), c.hold.Token())
 }

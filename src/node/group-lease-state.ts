@@ -1,5 +1,6 @@
 /** What a replica knows and wants of the group lease: its expiry and duration, the token ceiling and the tickets. */
 import type { Member, Now } from "../base/types.ts";
+import { isRaised } from "../core/lease/token.ts";
 import type { Core } from "../core/raft/core.ts";
 import type { Input } from "../core/raft/effect.ts";
 import type { TicketPolicy } from "../core/raft/ticket-state.ts";
@@ -114,6 +115,11 @@ export class GroupLeaseState {
   get isShortOfTokens(): boolean {
     const { used, ceiling } = this.#core.tokenUsage;
     return ceiling - used < this.#options.tokenHeadroom / 2;
+  }
+
+  get isCeilingRaised(): boolean {
+    const { used, ceiling } = this.#core.tokenUsage;
+    return isRaised(this.#options.snapshot.tokenBase, used, ceiling);
   }
 
   /** Notifies the core if the facts that determine which recovery tickets are wanted have changed. */

@@ -38,6 +38,14 @@ export function ceilingOf({ tokenBase, tokenCeiling = 0 }: TokenRange): number {
   return tokenCeiling > tokenBase ? tokenCeiling : Math.min(tokenBase + LEGACY_TOKEN_RANGE, Number.MAX_SAFE_INTEGER);
 }
 
+/** A ceiling this far above the group's tokens is not its own reservation, which is half as much (G8). */
+export const RAISED_CEILING_GAP = 2 * TOKENS_PER_SECOND;
+
+/** Whether an operator has raised the ceiling, which asks for a new group. The range of an old Lease does not. */
+export function isRaised(tokenBase: number, used: number, ceiling: number): boolean {
+  return ceiling - used > RAISED_CEILING_GAP && ceiling !== ceilingOf({ tokenBase });
+}
+
 /**
  * Returns the base of a new group: at least the ceiling of every known predecessor, and at least the base that
  * corresponds to the wall clock.
