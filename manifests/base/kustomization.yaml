@@ -8,3 +8,5 @@ resources:
 configMapGenerator:
   - name: worker
     files: [worker.mjs]
+    options:
+      annotations: { kustomize.toolkit.fluxcd.io/substitute: disabled } # Flux cannot parse the template strings

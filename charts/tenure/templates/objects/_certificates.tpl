@@ -94,6 +94,8 @@ metadata:
   annotations:
     # Unless Argo CD prunes, the Job of the previous version remains.
     argocd.argoproj.io/compare-options: IgnoreExtraneous
+    # An overlay can change the pod template without changing the name.
+    kustomize.toolkit.fluxcd.io/force: enabled
 spec:
   # Every pod waits for this Job, so it retries for days. By default, it would give up within minutes and delete its pod,
   # together with the error.
