@@ -33,9 +33,9 @@ export async function raiseTokens(
     if (object === null || record?.groupId !== groupId || record.isReleased)
       return { kind: "refused", message: NO_GROUP };
     const tokenCeiling = Math.max(token, ceilingOf(record)) + RAISED_CEILING_GAP;
-    // Any write prolongs the group lease, from which the marks' time is counted (J19).
-    const marks = record.marks && { marks: { ...record.marks, writtenAt: Date.now() } };
-    isWritten = (await store.write({ ...record, ...marks, tokenCeiling }, object.version)) !== null;
+    // Any write prolongs the group lease, from which the time of the jobs' copy is counted (J19).
+    const jobsCopy = record.jobsCopy && { jobsCopy: { ...record.jobsCopy, writtenAt: Date.now() } };
+    isWritten = (await store.write({ ...record, ...jobsCopy, tokenCeiling }, object.version)) !== null;
     readIntervalMs = record.durationMs / 10;
   }
 

@@ -14,13 +14,13 @@ export class PredecessorWatch {
     if (record === null || record === this.#record) return;
     this.#record = record;
 
-    // A group that shuts down may replace its ID with one of these marks.
-    const isMarked = record.groupId === NOTICE_GROUP_ID || record.groupId === GUARD_GROUP_ID;
-    const groupId = isMarked ? (this.#latest?.groupId ?? null) : record.groupId;
+    // A group that shuts down may replace its ID with one of these reserved IDs.
+    const isReserved = record.groupId === NOTICE_GROUP_ID || record.groupId === GUARD_GROUP_ID;
+    const groupId = isReserved ? (this.#latest?.groupId ?? null) : record.groupId;
     const isSame = groupId === this.#latest?.groupId;
     if (!isSame) this.#earlier = this.#latest;
     const holder = record.holder?.name ?? (isSame ? this.#latest?.holder : null) ?? null;
-    this.#latest = { groupId, holder, released: isMarked || record.isReleased };
+    this.#latest = { groupId, holder, released: isReserved || record.isReleased };
   }
 
   predecessorOf(groupId: string | null): Predecessor | null {

@@ -11,7 +11,7 @@ import { toolSkipReason } from "../../scripts/tools.ts";
 import { openKubernetesGroupLease } from "../../src/adapters/group-lease-store/kubernetes.ts";
 import { connectToKubernetes } from "../../src/adapters/kubernetes/api.ts";
 import { ElectionEvents } from "../../src/adapters/kubernetes/election-events.ts";
-import { LeaderMarks } from "../../src/adapters/kubernetes/leader-marks.ts";
+import { LeaderLabel } from "../../src/adapters/kubernetes/leader-label.ts";
 import { updateLeaderService } from "../../src/adapters/kubernetes/leader-service.ts";
 import { groupLeaseContract } from "../contract/group-lease.contract.ts";
 import { reserveDeadPort } from "../support/dead-port.ts";
@@ -133,7 +133,7 @@ describe.skipIf(missingTools !== null)(`a real API server${missingTools === null
     };
     const settings = { api: () => connected, pod: DEPLOYMENT_POD, label: true, deletionCost: 1_000 };
     const update = (podUid: string, token: number | null): Promise<void> =>
-      new LeaderMarks({
+      new LeaderLabel({
         ...settings,
         podUid,
         predecessor: () => "deleted",

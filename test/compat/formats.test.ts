@@ -162,7 +162,7 @@ describe.each(["file", "object"])("a group lease as %s", (form) => {
   });
 
   it.each(fixtures.filter((name) => name.includes("marks")))("%s has only the paused schedule", async (fixture) => {
-    const { jobs = [], omitted } = (await readLease(fixture)).marks ?? {};
+    const { jobs = [], omitted } = (await readLease(fixture)).jobsCopy ?? {};
     expect([listJobs(jobs), omitted]).toMatchObject([observedIn(fixture).jobs.slice(-1), 0]);
     expectPause(jobs);
   });

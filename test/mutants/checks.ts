@@ -66,7 +66,7 @@ export const KILLED_BY: Readonly<Record<Rule, string>> = {
   footprint: "cancelled requests are retained until they are acknowledged",
   "job once": "a started occurrence is not recognized",
   "job liveness": "a job waits for a reply that is never sent",
-  "job report": "a new group ignores the marks in the Lease",
+  "job report": "a new group ignores the copy in the Lease",
   "job pause": "a pause does not wait for the Lease",
   monitoring: "the time without a leader is forgotten when one is found",
   assertion: "a voter votes twice in a term",

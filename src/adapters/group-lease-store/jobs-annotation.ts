@@ -3,10 +3,10 @@
  * lease, so a write that the API server rejects is repeated at once with a smaller form (J19).
  */
 import { messageOf, TenureError } from "../../base/errors.ts";
-import { MAX_LEASE_JOBS_BYTES, MAX_MARKS_BYTES } from "../../base/limits.ts";
+import { MAX_LEASE_JOBS_BYTES, MAX_JOBS_COPY_BYTES } from "../../base/limits.ts";
 import type { GroupRecord } from "../../ports/group-lease.ts";
 import type { Observer } from "../../ports/observer.ts";
-import { type Encoded, encodeMarkCount, encodeMarks, encodeRelease } from "./job-records.ts";
+import { type Encoded, encodeEmptyCopy, encodeJobsCopy, encodeRelease } from "./job-records.ts";
 
 /** After each further rejection, twice as many writes use the form that was accepted, up to this number. */
 const MAX_REDUCED_WRITES = 32;
@@ -56,15 +56,17 @@ export class JobsAnnotation {
 }
 
 /** The most complete form comes first. */
-function formsOf({ jobs, marks }: GroupRecord): readonly Encoded[] {
+function formsOf({ jobs, jobsCopy }: GroupRecord): readonly Encoded[] {
   if (jobs !== undefined) {
     const release = encodeRelease(jobs, MAX_LEASE_JOBS_BYTES);
-    return (release.text ?? "").length <= MAX_MARKS_BYTES ? [release] : [release, encodeRelease(jobs, MAX_MARKS_BYTES)];
+    return (release.text ?? "").length <= MAX_JOBS_COPY_BYTES
+      ? [release]
+      : [release, encodeRelease(jobs, MAX_JOBS_COPY_BYTES)];
   }
 
-  if (marks === undefined) return [{ text: undefined, omitted: 0 }];
-  const counted = encodeMarkCount(marks);
-  return [encodeMarks(marks, MAX_MARKS_BYTES), counted, { text: undefined, omitted: counted.omitted }];
+  if (jobsCopy === undefined) return [{ text: undefined, omitted: 0 }];
+  const counted = encodeEmptyCopy(jobsCopy);
+  return [encodeJobsCopy(jobsCopy, MAX_JOBS_COPY_BYTES), counted, { text: undefined, omitted: counted.omitted }];
 }
 
 /** Such a write has certainly had no effect. */

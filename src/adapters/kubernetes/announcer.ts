@@ -1,12 +1,12 @@
 /**
- * Publishes the holder of the default lock to the cluster, by updating the leader Service, marking the leader's pod and
+ * Publishes the holder of the default lock to the cluster, by updating the leader Service, labeling the leader's pod and
  * creating Events. The lock never waits for these updates, so a slow or unavailable API server delays only what other
  * components see.
  */
 import { messageOf, TenureError } from "../../base/errors.ts";
 import { connectToKubernetes, type KubernetesApi } from "./api.ts";
 import { ElectionEvents, type ElectionEventsOptions } from "./election-events.ts";
-import { LeaderMarks, type MarkSettings } from "./leader-marks.ts";
+import { LeaderLabel, type LabelSettings } from "./leader-label.ts";
 import { updateLeaderService } from "./leader-service.ts";
 import { type PodWarning, PodWarnings } from "./pod-warnings.ts";
 import { startReconcileLoop } from "./reconcile-loop.ts";
@@ -16,8 +16,8 @@ export interface AnnouncerOptions extends Omit<ElectionEventsOptions, "api" | "l
   readonly service: string | null;
   /** The Lease to attach Events to, or null to create none. */
   readonly lease: string | null;
-  /** How to mark the leader's pod. If absent, it is not marked. */
-  readonly marks?: MarkSettings | undefined;
+  /** How to label the leader's pod. If absent, it is not labeled. */
+  readonly leaderLabel?: LabelSettings | undefined;
   readonly podUid?: string | null;
   readonly onError: (error: TenureError, where: string) => void;
   /** A path prefix for the service account directory, for tests. */
@@ -79,14 +79,16 @@ export function startAnnouncer(options: AnnouncerOptions): Announcer {
 
   const problems = lease === null ? null : new PodWarnings({ ...options, api, lease });
   const problemsLoop = problems === null ? null : startLoop("Events of the leader's program", () => problems.update());
-  const marks = options.marks === undefined ? null : new LeaderMarks({ ...options, ...options.marks, api });
-  const marksLoop = marks === null ? null : startLoop("the leader's label and deletion cost", () => marks.update());
+  const leaderLabel =
+    options.leaderLabel === undefined ? null : new LeaderLabel({ ...options, ...options.leaderLabel, api });
+  const labelLoop =
+    leaderLabel === null ? null : startLoop("the leader's label and deletion cost", () => leaderLabel.update());
 
   let lastToken: number | null = null;
   let propagated = Promise.resolve();
   const reconcile = (): void => {
     for (const loop of loops) loop.schedule(lastToken === null ? VACANCY_DELAY_MS : 0);
-    marksLoop?.schedule(0);
+    labelLoop?.schedule(0);
   };
   reconcile();
 
@@ -96,7 +98,7 @@ export function startAnnouncer(options: AnnouncerOptions): Announcer {
       problemsLoop?.schedule(0);
     },
     notifyChanged: () => {
-      marks?.trackHolder();
+      leaderLabel?.trackHolder();
       const currentToken = token();
       if (currentToken === lastToken) return;
       lastToken = currentToken;
@@ -106,7 +108,7 @@ export function startAnnouncer(options: AnnouncerOptions): Announcer {
     },
     serviceError: () => trouble,
     stop: () => {
-      for (const loop of [...loops, marksLoop, problemsLoop]) loop?.stop();
+      for (const loop of [...loops, labelLoop, problemsLoop]) loop?.stop();
       return propagated;
     },
   };

@@ -165,7 +165,7 @@ export class ScheduleChecks {
     const hadTickets = before?.tickets !== undefined;
     // The owner of a ticket can also release a group that it has lost (R6).
     if (!hasEnded && (isNewGroup || (record.isReleased && hadTickets))) {
-      const expiresAt = (before.marks?.writtenAt ?? Infinity) + before.durationMs;
+      const expiresAt = (before.jobsCopy?.writtenAt ?? Infinity) + before.durationMs;
       this.#losses.push({ hadTickets, stoppedAt: Math.min(expiresAt, this.#now - this.#env.swarm.wallErrorMs) });
       // A group that is lost before its next write of the Lease takes a new schedule with it.
       if (!this.#isStored) this.#owedAfter = null;
@@ -174,7 +174,7 @@ export class ScheduleChecks {
 
     const isMarked = ({ name, schedule }: { name: string; schedule?: unknown }): boolean =>
       name === this.name && schedule !== undefined;
-    this.#isStored ||= (record.jobs ?? record.marks?.jobs ?? []).some(isMarked);
+    this.#isStored ||= (record.jobs ?? record.jobsCopy?.jobs ?? []).some(isMarked);
   }
 
   /** Each occurrence up to this one has succeeded, has raised an alert, or has merged into a run of the schedule. */

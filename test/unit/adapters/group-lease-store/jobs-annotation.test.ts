@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { decodeJobs, decodeMarks } from "../../../../src/adapters/group-lease-store/job-records.ts";
+import { decodeJobs, decodeJobsCopy } from "../../../../src/adapters/group-lease-store/job-records.ts";
 import { JobsAnnotation } from "../../../../src/adapters/group-lease-store/jobs-annotation.ts";
 import { type ErrorCode, TenureError } from "../../../../src/base/errors.ts";
 import { emptyRecord, type JobRecord } from "../../../../src/core/job-records/table.ts";
@@ -17,7 +17,7 @@ const GROUP: GroupRecord = {
 
 const schedules = (count: number): JobRecord[] =>
   Array.from({ length: count }, (_, at) => ({ ...emptyRecord(`tenant-${at}`, "app-0"), schedule: [at, at] }));
-const marked = (count: number): GroupRecord => ({ ...GROUP, marks: { writtenAt: 1, jobs: schedules(count) } });
+const marked = (count: number): GroupRecord => ({ ...GROUP, jobsCopy: { writtenAt: 1, jobs: schedules(count) } });
 
 /** An API server that fails each write whose annotation is longer than the limit. */
 function serverWith(limit: number, code: ErrorCode = "kubernetes_forbidden") {
@@ -36,7 +36,7 @@ function serverWith(limit: number, code: ErrorCode = "kubernetes_forbidden") {
 
 it("a rejected copy is replaced at once by the number of its schedules, and is tried again later", async () => {
   const { events, sent, write } = serverWith(100);
-  expect({ ...decodeMarks(await write(marked(40))).marks }).toEqual({ writtenAt: 1, omitted: 40, jobs: [] });
+  expect({ ...decodeJobsCopy(await write(marked(40))).jobsCopy }).toEqual({ writtenAt: 1, omitted: 40, jobs: [] });
   expect(events).toEqual([{ kind: "jobRecordsOmitted", count: 40, rejection: "too long" }]);
 
   const retries: number[] = [];
@@ -52,7 +52,7 @@ it("a write succeeds even if any annotation is rejected", async () => {
   expect(await serverWith(0).write(marked(1))).toBeUndefined();
 });
 
-it("a rejected release is repeated within the limit of the marks", async () => {
+it("a rejected release is repeated within the limit of a copy", async () => {
   const { events, write } = serverWith(20_480);
   const { jobs = [] } = decodeJobs(await write({ ...GROUP, isReleased: true, jobs: schedules(2_000) }));
   expect(jobs.length).toBeGreaterThan(300);
@@ -73,7 +73,7 @@ it("a write without schedules is sent once, and has no annotation", async () => 
 
 it("a surplus is logged once", async () => {
   const { events, write } = serverWith(Infinity);
-  const { omitted } = decodeMarks(await write(marked(2_000))).marks ?? {};
+  const { omitted } = decodeJobsCopy(await write(marked(2_000))).jobsCopy ?? {};
   await write(marked(2_000));
   expect(events).toEqual([{ kind: "jobRecordsOmitted", count: omitted }]);
 });

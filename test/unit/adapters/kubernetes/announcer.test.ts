@@ -3,7 +3,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { afterEach, beforeAll, beforeEach, describe, expect, it, vi } from "vitest";
 import { fencingToken } from "../../../../src/base/types.ts";
 import { type Announcer, startAnnouncer } from "../../../../src/adapters/kubernetes/announcer.ts";
-import type { MarkSettings } from "../../../../src/adapters/kubernetes/leader-marks.ts";
+import type { LabelSettings } from "../../../../src/adapters/kubernetes/leader-label.ts";
 import { type KubernetesServer, startKubernetesServer } from "../../../support/kubernetes-server.ts";
 import { createTemporaryDirectory, type TemporaryDirectory } from "../../../support/temporary-directory.ts";
 import { programWarning } from "../../../../src/features/programs/log-lines.ts";
@@ -32,12 +32,12 @@ describe("Announcer", () => {
   let failures: string[];
 
   /** Returns a function that starts a tenure with a token, or ends it with null. */
-  const start = (pod: string, isVacant = true, marks?: MarkSettings): ((token: number | null) => void) => {
+  const start = (pod: string, isVacant = true, leaderLabel?: LabelSettings): ((token: number | null) => void) => {
     let held: number | null = null;
     const announcer = startAnnouncer({
       service: "app-leader",
       lease: "app-tenure",
-      marks,
+      leaderLabel,
       pod,
       podUid: `uid-${pod}`,
       token: () => held,
@@ -185,7 +185,7 @@ describe("Announcer", () => {
       const { labels, annotations } = server.objects.get(pathOf(pod))?.metadata ?? { name: pod };
       return { labels, annotations };
     };
-    const startMarking = (pod: string, settings: Partial<MarkSettings> = {}): ReturnType<typeof start> =>
+    const startMarking = (pod: string, settings: Partial<LabelSettings> = {}): ReturnType<typeof start> =>
       start(pod, true, {
         label: true,
         deletionCost: 1_000,
@@ -204,7 +204,7 @@ describe("Announcer", () => {
       await eventually(() => expect(marksOf("app-0")).toEqual(UNMARKED));
     });
 
-    it("removes the marks of an earlier process once the API server responds", async () => {
+    it("removes the label of an earlier process once the API server responds", async () => {
       addPod("app-0", MARKED);
       server.intercept = status(500);
       startMarking("app-0");
@@ -215,14 +215,14 @@ describe("Announcer", () => {
       await eventuallyAdvancing(() => expect(marksOf("app-0")).toEqual(UNMARKED));
     });
 
-    it("removes the marks of the predecessor", async () => {
+    it("removes the label of the predecessor", async () => {
       addPod("app-0", MARKED);
       addPod("app-1", UNMARKED);
       startMarking("app-1", { predecessor: () => "app-0" })(6);
       await eventually(() => expect([marksOf("app-0"), marksOf("app-1")]).toEqual([UNMARKED, MARKED]));
     });
 
-    it("removes the marks of a failed leader that is not the predecessor in the history", async () => {
+    it("removes the label of a failed leader that is not the predecessor in the history", async () => {
       addPod("app-0", MARKED);
       addPod("app-1", UNMARKED);
       let holder = "app-0";
@@ -235,7 +235,7 @@ describe("Announcer", () => {
       await eventually(() => expect([marksOf("app-0"), marksOf("app-1")]).toEqual([UNMARKED, MARKED]));
     });
 
-    it("removes the marks of a leader that failed several short tenures ago", async () => {
+    it("removes the label of a leader that failed several short tenures ago", async () => {
       addPod("app-0", MARKED);
       addPod("app-1", UNMARKED);
       let holder = "";
@@ -246,7 +246,7 @@ describe("Announcer", () => {
       await eventually(() => expect([marksOf("app-0"), marksOf("app-1")]).toEqual([UNMARKED, MARKED]));
     });
 
-    it("removes marks that a failed predecessor's delayed write has added", async () => {
+    it("removes a label that a failed predecessor's delayed write has added", async () => {
       addPod("app-0", MARKED);
       addPod("app-1", UNMARKED);
       startMarking("app-1", { predecessor: () => "app-0" })(6);

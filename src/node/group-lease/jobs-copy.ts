@@ -7,17 +7,17 @@ import type { GroupRecord } from "../../ports/group-lease.ts";
 /** Other schedulers' runs must not displace the schedules. */
 const MAX_OTHER_RUNS = 16;
 
-export function withMarks(record: GroupRecord, jobs: readonly JobRecord[], wallMs: number): GroupRecord {
+export function withJobsCopy(record: GroupRecord, jobs: readonly JobRecord[], wallMs: number): GroupRecord {
   // The retry of a Kubernetes Job must find the run that was lost with its node.
   const others = jobs.filter((job) => !isScheduled(job, wallMs) && job.dueAt !== null && isRunning(job.state));
   const copied = [...jobs.filter((job) => isScheduled(job, wallMs)), ...others.slice(-MAX_OTHER_RUNS)];
-  return copied.length === 0 ? record : { ...record, marks: { writtenAt: wallMs, jobs: copied } };
+  return copied.length === 0 ? record : { ...record, jobsCopy: { writtenAt: wallMs, jobs: copied } };
 }
 
 /** Returns the first records of a group whose predecessor has expired, or was released by an operator. */
 export function recoveredJobs(lost: GroupRecord | null, carried: readonly JobRecord[], wallMs: number): JobRecord[] {
   const untilMs = doubtEnd(lost, wallMs);
-  const records = merged(new JobTable(carried), lost?.marks?.jobs ?? [], wallMs);
+  const records = merged(new JobTable(carried), lost?.jobsCopy?.jobs ?? [], wallMs);
   return records.map((record) => (isScheduled(record, wallMs) ? inDoubt(record, untilMs) : record));
 }
 
@@ -35,7 +35,7 @@ export function jobsWithTicket(
     const own = table.get(name);
     return own === undefined || (pause?.[0] ?? 0) > (own.pause?.[0] ?? 0);
   };
-  return merged(table, lost?.marks?.jobs.filter(isNews) ?? [], wallMs);
+  return merged(table, lost?.jobsCopy?.jobs.filter(isNews) ?? [], wallMs);
 }
 
 function merged(table: JobTable, copies: readonly JobRecord[], wallMs: number): readonly JobRecord[] {
@@ -48,6 +48,6 @@ function merged(table: JobTable, copies: readonly JobRecord[], wallMs: number): 
  * its time from a wrong clock. The doubt therefore lasts at least until this pod began to watch the Lease.
  */
 function doubtEnd(lost: GroupRecord | null, wallMs: number): number {
-  if (lost?.marks === undefined || lost.isReleased) return wallMs;
-  return Math.min(Math.max(lost.marks.writtenAt + lost.durationMs, wallMs - lost.durationMs), wallMs);
+  if (lost?.jobsCopy === undefined || lost.isReleased) return wallMs;
+  return Math.min(Math.max(lost.jobsCopy.writtenAt + lost.durationMs, wallMs - lost.durationMs), wallMs);
 }
