@@ -154,6 +154,8 @@ describe("an application without tenure-run", () => {
     ["library", "crashes"],
     ["library", "throws"],
     ["poller", "crashes"],
+    ["reconnecting poller", "crashes"],
+    ["reconnecting poller", "throws"],
   ] as const)("fails as a %s that %s", async (kind, behavior) => {
     const cluster = await failedRollout(2, { revision: "v2", behavior, kind }, { ...V1, kind });
     await cluster.run(30_000);
@@ -201,13 +203,47 @@ describe("an application without tenure-run", () => {
 });
 
 describe("a failed revision", () => {
-  it("is not tried again after its pod is replaced or its sidecar restarts", async () => {
+  it("is not tried again after its sidecar restarts, or because another pod joins it", async () => {
     const cluster = await failedRollout(2);
-    cluster.podOf("v2").terminate();
-    await cluster.run(20_000);
+    cluster.isPaused = true;
     cluster.podOf("v2").restartSidecar();
     await cluster.run(20_000);
+    await cluster.addPod(cluster.workload, CRASHING);
+    await cluster.run(40_000);
     expectStalled(cluster);
+  });
+
+  it.each(["Deployment", "StatefulSet"] as const)("succeeds if a %s deploys it again after a repair", async (kind) => {
+    const cluster = await RolloutCluster.of(3, V1, kind);
+    cluster.workload.template = CRASHING;
+    await cluster.until("the failure", () => cluster.verdicts("v2").join() === "failed");
+    cluster.workload.template = V1;
+    await cluster.untilComplete();
+    cluster.workload.template = V2;
+    await cluster.untilComplete();
+    expect([cluster.serving, cluster.drains("trial")]).toEqual(["v2", 2]);
+  });
+
+  it("is tried again if its new pod has joined before the failed one has left", async () => {
+    const cluster = await failedRollout(2);
+    const failed = cluster.podOf("v2");
+    cluster.isPaused = true;
+    await cluster.addPod(cluster.workload, V2);
+    await cluster.run(5_000);
+    failed.terminate();
+    await cluster.until("the proof", () => cluster.verdicts("v2").join() === "proven");
+    expect(cluster.drains("trial")).toBe(2);
+  });
+
+  it.each(["Deployment", "StatefulSet"] as const)("gets three trials in all if a %s replaces its pod", async (kind) => {
+    const cluster = await RolloutCluster.of(3, V1, kind);
+    cluster.workload.template = CRASHING;
+    for (let evictions = 0; evictions < 5; evictions += 1) {
+      await cluster.run(60_000);
+      cluster.podOf("v2").terminate();
+    }
+    await cluster.run(60_000);
+    expect([cluster.serving, cluster.drains("trial"), [...cluster.everReady]]).toEqual(["v1", 3, ["v1"]]);
   });
 
   it.each([1, 3])("stays failed and unready after all sidecars restart, beside %i old pods", async (replicas) => {
@@ -392,6 +428,13 @@ describe("a trial", () => {
     },
   );
 
+  it("is repeated after one stall of a poller that connects for each poll", async () => {
+    const cluster = await runningTrial({ ...V2, kind: "reconnecting poller" });
+    cluster.leader.freezeApplication(6_000);
+    await cluster.untilComplete();
+    expect([cluster.verdicts("v2"), cluster.drains("trial")]).toEqual([["proven"], 2]);
+  });
+
   it("does not fail if a controller exits after losing its lease, while its pod has the next tenure", async () => {
     const cluster = await runningTrial({ ...V2, kind: "library", exitsOnLoss: true });
     const pod = cluster.leader;
@@ -483,6 +526,17 @@ describe("a proven revision", () => {
     await cluster.run(30_000);
     expect([cluster.verdicts("v2"), cluster.serving]).toEqual([["failed"], "v1"]);
     expect(cluster.podsOf("v2").map(({ isReady, starts }) => [isReady, starts])).toEqual([[false, 1]]);
+  });
+
+  it("gets no further trial once its proof is revoked, even in a new pod", async () => {
+    const cluster = await runningTrial(CRASHING_LATER);
+    cluster.isPaused = true;
+    await cluster.until("the revocation", () => cluster.verdicts("v2").join() === "failed");
+    cluster.podOf("v2").terminate();
+    await cluster.run(10_000);
+    const pod = await cluster.addPod(cluster.workload, CRASHING_LATER);
+    await cluster.run(60_000);
+    expect([cluster.drains("trial"), pod.starts, pod.isReady]).toEqual([1, 0, false]);
   });
 
   it("stays failed if its stalled leader returns", async () => {
