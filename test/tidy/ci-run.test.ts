@@ -1,7 +1,7 @@
 /** Runs .ci/run in a project that installs nothing, and whose parts have a stub each in place of their tests. */
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
-import { cpSync, existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
 import { text } from "node:stream/consumers";
 import { beforeEach, describe, expect, it } from "vitest";
@@ -84,6 +84,18 @@ describe.skipIf(process.platform !== "linux")(".ci/run (needs Linux)", () => {
       /FAILED: npm run verify .*--first=\d/u,
     );
     expectRan(PARTS);
+  });
+
+  it("continues a full run with the steps that have not passed on that commit, and counts them all", async () => {
+    write("installed.sh", `${INSTALLED}; git() { [ "$1" != rev-parse ] || echo 0123abcd; }`);
+    writeStub("nodes", KILL);
+    await expectEnd(["full"], `${PARTS.length - 1} passed, 1 failed`);
+
+    write("ran", "");
+    writeStub("nodes", PASS);
+    expect(await expectEnd(["full"], `${PARTS.length} passed, 0 failed`)).toContain("passed earlier: capacity");
+    expectRan(["nodes"]);
+    expect(readdirSync(join(project, ".cache", "full-run"))).toEqual([]);
   });
 
   it("fails the gate if one Vitest process is killed", async () => {
