@@ -66,7 +66,8 @@ export async function readJson(req: IncomingMessage): Promise<unknown> {
   throw new TenureError("body_not_json", "the request body is not valid JSON in UTF-8");
 }
 
-async function readBytes(req: IncomingMessage): Promise<Buffer> {
+/** Throws `body_too_large`, or `body_not_json` if the body is compressed or incomplete. */
+export async function readBytes(req: IncomingMessage): Promise<Buffer> {
   // The middleware signature requires a response, but the parser never uses it.
   const error = await new Promise<unknown>((resolve) => {
     parseRawBody(req, new ServerResponse(req), resolve);

@@ -1,18 +1,14 @@
 /**
  * Finds parameters in the body of a request whose route documents no body.
  *
- * Some HTTP clients cannot send a PUT without a body, so an irrelevant body of any type and size is accepted. The
+ * Some HTTP clients cannot send a PUT without a body, so an irrelevant body of any type is accepted. The
  * content type is disregarded, because `curl -d` labels JSON as a form, and `fetch` labels both as text.
  */
 import type { IncomingMessage } from "node:http";
 import { parse as parseForm } from "node:querystring";
-import { finished } from "node:stream/promises";
 import { TenureError } from "../../base/errors.ts";
 import { isRecord, parseJson } from "../../base/json.ts";
-import { MAX_BODY_BYTES } from "../../base/limits.ts";
-
-/** Longer than a parameter's name with its punctuation, so that a name is found even if it spans two chunks. */
-const OVERLAP_LENGTH = 64;
+import { readBytes } from "./body.ts";
 
 export function hasBody({ headers }: IncomingMessage): boolean {
   return (headers["content-length"] ?? "0") !== "0" || headers["transfer-encoding"] !== undefined;
@@ -20,33 +16,24 @@ export function hasBody({ headers }: IncomingMessage): boolean {
 
 /**
  * Returns the fields of a JSON object or a form, and no fields for any other body. Throws `body_not_json` if such a
- * body appears to set one of `names`, as malformed JSON or a multipart form can, or if the client has disconnected.
+ * body appears to set one of `names`, as malformed JSON or a multipart form can, and the errors of `readBytes`.
  */
 export async function readUnexpectedBody(req: IncomingMessage, names: readonly string[]): Promise<object> {
-  const name = `(${names.join("|")})`;
-  const assignment = new RegExp(String.raw`[{,&?]\s*\\?["']?${name}\\?["']?\s*[:=]|; name="?${name}["\r]`, "u");
-
-  const chunks: Buffer[] = [];
-  let size = 0;
-  let window = "&";
-  let found: string | undefined;
-  req.on("data", (chunk: Buffer) => {
-    size += chunk.length;
-    if (size <= MAX_BODY_BYTES) chunks.push(chunk);
-    window = window.slice(-OVERLAP_LENGTH) + chunk.toString("latin1");
-    found ??= assignment.exec(window)?.slice(1).join("");
-  });
-
-  const error = await finished(req).catch((cause: unknown) => cause);
+  const text = (await readBytes(req)).toString().trim();
   // A long poll must not start after a disconnect, because its response would never emit "close" again.
-  if (error !== undefined || req.socket.destroyed) {
-    throw new TenureError("body_not_json", "the connection closed before the body was read");
-  }
+  if (req.socket.destroyed) throw new TenureError("body_not_json", "the connection closed before the body was read");
 
-  const fields = size > MAX_BODY_BYTES ? null : parseFields(Buffer.concat(chunks).toString().trim());
-  if (fields !== null || found === undefined) return fields ?? {};
-  const expected = `a JSON object or a URL-encoded form of at most ${MAX_BODY_BYTES} bytes`;
+  const fields = parseFields(text);
+  if (fields !== null) return fields;
+
+  const found = names.find((name) => appearsToSet(text, name));
+  if (found === undefined) return {};
+  const expected = "a JSON object or a URL-encoded form";
   throw new TenureError("body_not_json", `cannot read ${found} from the body: expected ${expected}; use the query`);
+}
+
+function appearsToSet(text: string, name: string): boolean {
+  return new RegExp(String.raw`(?:^|[{,&?])\s*\\?["']?${name}\\?["']?\s*[:=]|; name="?${name}["\r]`, "u").test(text);
 }
 
 function parseFields(text: string): object | null {
