@@ -1,6 +1,6 @@
 /**
  * Measures named locks through the shipped client libraries, against the Go clients of etcd and Redis in the same run.
- * All three use TLS. The programs take turns, and each round shifts the callers by one server.
+ * All three use TLS. The programs take turns in alternating order, and each round shifts the callers by one server.
  */
 import { execFileSync } from "node:child_process";
 import { globSync } from "node:fs";
@@ -18,8 +18,9 @@ type Workload = Omit<LoadCommand, "ms" | "first"> & { readonly title: string; re
 /** The name and command line of each load program. */
 type Commands = Readonly<Record<string, readonly string[]>>;
 
-/** One for each server, so that a single caller is measured on the leader and on both followers. */
-const ROUNDS = [0, 1, 2];
+const SERVERS = 3;
+/** The first caller's server in each round. A single caller is measured on the leader and on both followers. */
+const ROUNDS = Array.from({ length: 9 }, (_, round) => round % SERVERS);
 const WORKLOADS: readonly Workload[] = [
   { title: "1 caller", callers: 1 },
   { title: "16 callers", callers: 16, isForAllLanguages: true },
@@ -159,9 +160,11 @@ async function runWorkloads(
 
 async function compare(programs: readonly LoadProgram[], { title, ...workload }: Workload, ms: number): Promise<Row[]> {
   const results = programs.map((program) => ({ program, rounds: [] as (readonly number[])[] }));
-  for (const first of ROUNDS) {
-    for (const { program, rounds } of results) rounds.push(await program.run({ ...workload, ms, first }));
+  for (const [round, first] of ROUNDS.entries()) {
+    const order = round % 2 === 0 ? results : results.toReversed();
+    for (const { program, rounds } of order) rounds.push(await program.run({ ...workload, ms, first }));
   }
+
   const latencies = new Map(results.map(({ program, rounds }) => [program.name, rounds.flat()]));
   const rows = [...latencies].flatMap(([name, values]) => [
     scalarRow(
@@ -172,14 +175,25 @@ async function compare(programs: readonly LoadProgram[], { title, ...workload }:
     ),
     rowOf(`${title}, ${name}: acquire`, values, "ms", ""),
   ]);
+
+  const cycles = new Map(results.map(({ program, rounds }) => [program.name, rounds.map(({ length }) => length)]));
   const ratioRow = (name: string, peer: string, goal: string): readonly Row[] => {
-    const ratio = (latencies.get(name)?.length ?? 0) / (latencies.get(peer)?.length ?? 0);
-    return latencies.has(peer) ? [scalarRow(`${title}, ${name} / ${peer}: cycles`, `${ratio.toFixed(2)} x`, goal)] : [];
+    const [own, theirs] = [cycles.get(name), cycles.get(peer)];
+    return own && theirs ? [scalarRow(`${title}, ${name} / ${peer}: cycles`, ratioWithRange(own, theirs), goal)] : [];
   };
   const ratios = [
-    ...ratioRow("Go", "etcd", "4 x"),
+    ...ratioRow("Go", "etcd", "5 x"),
     ...ratioRow("Go", "Redis", ""),
     ...programs.flatMap(({ name }) => ratioRow(name, `${name}${BASELINE}`, "1 x")),
   ];
   return [...rows, ...ratios];
+}
+
+/** The range compares whole turns through the servers, because the leader's pod is faster than a follower's. */
+function ratioWithRange(own: readonly number[], theirs: readonly number[]): string {
+  const sum = (counts: readonly number[]): number => counts.reduce((total, count) => total + count, 0);
+  const ratioOf = (from: number, to: number): number => sum(own.slice(from, to)) / sum(theirs.slice(from, to));
+  const turns = ROUNDS.slice(SERVERS - 1).map((_, round) => ratioOf(round, round + SERVERS));
+  const range = `${Math.min(...turns).toFixed(1)} to ${Math.max(...turns).toFixed(1)}`;
+  return `${ratioOf(0, ROUNDS.length).toFixed(2)} x (${range})`;
 }
