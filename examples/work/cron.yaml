@@ -1,4 +1,4 @@
-# Chart values for the job in crontab: helm install app charts/tenure -f examples/work/cron.yaml
+# Chart values for the job in crontab: helm install shop charts/tenure -f examples/work/cron.yaml
 lease:
   duration: 5s # a longer stall of the node interrupts the run
 stopping:

@@ -109,14 +109,14 @@ describe.each(["helm3", "helm"] as const)("with %s, the dependency", (tool) => {
     const policies = (): readonly string[] => objects().filter((each) => each.startsWith("networkpolicy/"));
 
     run(upgrade);
-    await startGroup("shop-shop-tenure");
+    await startGroup("shop-tenure");
     expect(() => run(`${upgrade} --set isolated=true`)).toThrow("anywhere: true");
     edit(
       join(chart, "values.yaml"),
       (text) => `${text}  networkPolicy: { egress: { apiServer: { anywhere: true } } }\n`,
     );
     run(`${upgrade} --set isolated=true,tenure.witness.enabled=true`);
-    expect(policies()).toContain("networkpolicy/shop-shop-tenure.shop.witness.egress");
+    expect(policies()).toContain("networkpolicy/shop-tenure.shop.witness.egress");
     run(upgrade);
     expect(policies()).toEqual([]);
 

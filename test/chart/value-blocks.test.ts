@@ -6,7 +6,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, describe, expect, it } from "vitest";
-import { parse, stringify } from "yaml";
+import { parse } from "yaml";
 import { pathOf } from "../../scripts/tools.ts";
 import { at as locate, filesOf, readTree } from "../tidy/support/tree.ts";
 import { findingsOf, GROUP, injected, workload } from "../support/chart/inject-manifests.ts";
@@ -16,12 +16,10 @@ import { recipe } from "../support/chart/recipes.ts";
 
 const BLOCK = /(?<intro>(?:^.+\n)+)\n(?:<!--.*-->\n)*```ya?ml\n(?<code>[^]*?)^```/gmu;
 const TOP_KEYS = new Set(["tenure", ...Object.keys(parse(readFileSync(join(CHART, "values.yaml"), "utf8")) as object)]);
-const COMPLETE = recipe("complete", "docs/operations/production.md");
 
 /** The phrases with which the manual says where a block goes. */
 const PLACES = {
   appended: /own `values\.yaml`.* append this block/u,
-  replacing: /`values\.yaml`, it replaces the block/u,
   nested: /`(?<path>tenure(?:\.\w+)*)` in (?:a dependency|your chart's)/u,
   standalone: /standalone chart with `-f`/u,
   injection: /with `--values`/u,
@@ -77,23 +75,8 @@ describe("a block of values in the manual", () => {
 
   it("begins with the dependency's key only if it is the whole block, because a second would replace the first", () => {
     const whole = blocks.filter(({ code }) => /^tenure:/mu.test(code)).map(({ code }) => code);
-    expect(whole).toEqual([printedValues(), COMPLETE]);
+    expect(whole).toEqual([printedValues()]);
     expect(blocksFor("appended").map(({ code }) => code)).toEqual([printedValues()]);
-    expect(blocksFor("replacing").map(({ code }) => code)).toEqual([COMPLETE]);
-  });
-
-  it("for production installs the same as the blocks of the guides together", () => {
-    const valuesOf = (name: string, page: string) => parse(recipe(name, `docs/${page}.md`)) as Record<string, object>;
-    const worker = valuesOf("worker-values", "install/helm-dependency");
-    const jobs = valuesOf("pod-values", "guides/scheduled-jobs");
-    const tenure = {
-      ...(parse(printedValues().replace("enabled: false", "enabled: true")) as { tenure: object }).tenure,
-      ...worker,
-      ...jobs,
-      stopping: { ...worker["stopping"], ...jobs["stopping"] },
-      ...valuesOf("monitoring", "operations/production"),
-    };
-    expect(renderDependency(COMPLETE)).toBe(renderDependency(stringify({ tenure })));
   });
 
   it.each(blocksFor("nested"))("adds to the installation page's block: $where", ({ intro, code }) => {

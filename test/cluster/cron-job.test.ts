@@ -54,6 +54,8 @@ describe.skipIf(reason !== null)(`the manual's CronJob${reason === null ? "" : `
 
     const manifest = recipe("cron-job", "docs/guides/existing-schedulers.md")
       .replace("registry.example.com/shop:1", IMAGE)
+      // The admission policy does not supply tenure-run, but this image contains it.
+      .replace("/opt/tenure/tenure-run", "tenure-run")
       .replace("/app/report.sh", `node, -e, ${JSON.stringify(REPORT)}`)
       .replace("  schedule:", "  suspend: true\n  schedule:");
     await namespace.create(parse(manifest) as object);

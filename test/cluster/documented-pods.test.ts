@@ -45,7 +45,7 @@ async function install(context: TestContext, page: string, name: string, adapt: 
 describe.skipIf(reason !== null)(`the manual's pod${reason === null ? "" : ` (${reason})`}`, () => {
   it("runs and probes a worker in one pod, and then in another", OPTIONS, async (context) => {
     const namespace = await install(context, "docs/install/helm-dependency.md", "worker", (spec) =>
-      spec.replace("- /app/worker", nodeInBlock(SERVER)),
+      spec.replace("/app/worker", node(SERVER)),
     );
     const onlyToken = async (): Promise<number> => {
       const logs = await namespace.kubectl("logs", "--selector=app=shop", "--container=worker", "--tail=-1");
@@ -56,18 +56,15 @@ describe.skipIf(reason !== null)(`the manual's pod${reason === null ? "" : ` (${
     };
 
     const first = await waitFor(onlyToken, CLUSTER_TIMEOUT_MS, 1_000);
-    const holder = await namespace.kubectl("get", "lease/shop-shop-tenure-peers", "-o=jsonpath={.spec.holderIdentity}");
+    const holder = await namespace.kubectl("get", "lease/shop-tenure-peers", "-o=jsonpath={.spec.holderIdentity}");
     await namespace.kubectl("delete", "pod", holder);
     const second = await waitFor(onlyToken, CLUSTER_TIMEOUT_MS, 1_000);
     assertSafety(() => expect(second).toBeGreaterThan(first));
   });
 
-  it("follows two schedules beside a web server, and waits for their longest run", OPTIONS, async (context) => {
+  it("follows two schedules, and waits for their longest run", OPTIONS, async (context) => {
     const namespace = await install(context, "docs/guides/scheduled-jobs.md", "pod", (spec) =>
-      spec
-        .replace(/- name: web .*/u, (line) => `${line}\n    command: [${node(SERVER)}]`)
-        .replace("- /app/report.sh", nodeInBlock("0"))
-        .replace("/app/cleanup.sh", node("0")),
+      spec.replace("- /app/report.sh", nodeInBlock("0")).replace("/app/cleanup.sh", node("0")),
     );
     const tenure = (...args: readonly string[]): Promise<string> =>
       namespace.kubectl("exec", "deployment/shop", "-c", "tenure", "--", "tenure", "jobs", ...args);

@@ -14,7 +14,7 @@ import { Group } from "./support/group.ts";
 import { CLUSTER_TIMEOUT_MS, faultSkipReason, machine, Namespace, TIMEOUT_FLAG } from "./support/kubernetes.ts";
 import { createLockedChart, lockDown, prepareCluster } from "./support/lockdown.ts";
 
-const NAME = "shop-shop-tenure";
+const NAME = "shop-tenure";
 const POLL_MS = 3_000;
 const ROLES = ["group", "witness", "certificates", "test"];
 

@@ -15,7 +15,7 @@ import { createPollerChart } from "./support/poller-chart.ts";
 import { LABEL, nowMs } from "./support/poller-release.ts";
 
 const reason = faultSkipReason();
-const GROUP = "shop-shop-tenure";
+const GROUP = "shop-tenure";
 /** The API server accepts the token of a deleted account for up to 10 s. */
 const SLOW_STOP = "--set=stopMs=15000";
 /** Far below the 110 s for which new pods wait if the group has not been released. */

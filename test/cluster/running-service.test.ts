@@ -139,7 +139,7 @@ describe.skipIf(reason !== null)(`a running service${reason === null ? "" : ` ($
     const before = await objects();
     await expectNoDuplicates("adding new work", upgrade("tenure"));
     await expectNoDuplicates("removing that work", upgrade(""), false);
-    expect(await objects()).toContain("role.rbac.authorization.k8s.io/shop-shop-tenure");
+    expect(await objects()).toContain("role.rbac.authorization.k8s.io/shop-tenure");
     await namespace.shell(recipe("clean", PAGE));
     await waitFor(async () => expect(await objects()).toEqual(before), CLUSTER_TIMEOUT_MS, POLL_MS);
   });

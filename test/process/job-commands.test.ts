@@ -44,7 +44,7 @@ async function setUp(script: string) {
 
   const follow = (block: string): Singleton => {
     const command = `"${process.execPath}" "${MAIN}"`;
-    const text = recipe(block, GUIDE).replaceAll("kubectl exec deployment/app -c tenure -- tenure", command);
+    const text = recipe(block, GUIDE).replaceAll("kubectl tenure", command);
     const shell = new Singleton(["sh", "-c", `cd "${directory}"\n${text}`], urlOf(operator));
     onTestFinished(() => shell.stop());
     return shell;
@@ -136,6 +136,16 @@ describe.skipIf(NEEDS !== "")(`tenure jobs${NEEDS}`, { timeout: HANG_TIMEOUT_MS 
     const mutex = [TENURE_RUN, "--lock", "ledger", "--then", "exit", "--", "sh", "-c", "sleep 1000 &"];
     const options = ["--lock", "report", "--try", "--period", "24h", "--max-hold", "8s"];
     expect(await startTenureRun(urlOf(pod), [...options, "--", ...mutex]).exited).toBe(0);
+  });
+
+  it("stops a run with the guide's revoke, and keeps following the schedule", async () => {
+    const { operator, job } = await setUp("[ -e began ] && exit; touch began; echo working; exec sleep 1000");
+    const run = tenure(operator, "jobs", "run", "report");
+    await waitForOutput(job, "working");
+
+    expect((await tenure(operator, "revoke", "report")).status).toBe(0);
+    expectError(await run, 1, "interrupted");
+    expect((await tenure(operator, "jobs", "run", "report")).status).toBe(0);
   });
 
   it("treats the program under a job's mutex as the job itself", async () => {

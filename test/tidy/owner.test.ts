@@ -100,7 +100,8 @@ describe("set-owner", () => {
     expect(owned.get("clients/java/client/pom.xml")).toContain("<groupId>io.github.some-org</groupId>");
     expect(owned.get("charts/tenure/values.yaml")).toContain("repository: ghcr.io/some-org/tenure\n");
     expect(owned.get("src/cli/inject/default-group.json")).toContain('"image": "ghcr.io/some-org/tenure:');
-    expect(owned.get("README.md")).toContain("helm install app oci://ghcr.io/some-org/charts/tenure --version ");
+    const quickStart = owned.get("docs/getting-started/quick-start.md");
+    expect(quickStart).toContain("helm install shop oci://ghcr.io/some-org/charts/tenure --version ");
   });
 
   it("gives every package the address of its source", () => {
