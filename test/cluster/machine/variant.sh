@@ -1,13 +1,18 @@
 #!/usr/bin/env bash
 # Prints an image as a tar file that containerd loads: that of `dockerfile.sh`, in the tar file IMAGE, with another program in
 # it. `variant.sh NAME IMAGE MAIN.JS`. The layers below are not in the file, because every node has them.
+# If MAIN.JS is a folder, its files are put in /app instead.
 set -euo pipefail
 name=$1 image=$2 program=$3
 work=$(mktemp -d)
 trap 'rm -r "$work"' EXIT
 blobs=$work/oci/blobs/sha256
 mkdir -p "$work/layer/app/dist" "$blobs"
-install -m 755 "$program" "$work/layer/app/dist/main.js"
+if [[ -d $program ]]; then
+  install -m 755 "$program"/* "$work/layer/app/"
+else
+  install -m 755 "$program" "$work/layer/app/dist/main.js"
+fi
 
 pack=(tar --sort=name --mtime=@0 --owner=0 --group=0 --numeric-owner)
 add() { # file, media type: keeps it under its hash, and prints how a manifest refers to it
