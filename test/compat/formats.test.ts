@@ -75,24 +75,24 @@ function recordsOf({ snapshot, entries, release }: StoredState): readonly JobRec
 function expectObservedJobs(records: readonly JobRecord[], fixture: string): void {
   const observed = observedIn(fixture).jobs.map((job) => ({ outcome: "unknown", ...job }));
   expect(listJobs(records).toReversed()).toMatchObject(observed);
-  expect(records.map(({ occurrences }) => occurrences.map(([dueAt]) => dueAt))).toEqual(
+  expect(records.map(({ occurrences }) => occurrences.map(({ dueAt }) => dueAt))).toEqual(
     observed.map(({ dueAt }) => [dueAt]),
   );
 }
 
 /** The last job has run under a minutely schedule, whose hash must never change. */
-function expectMark(records: readonly JobRecord[]): void {
-  const { schedule, dueAt } = present(records.at(-1), "there must be a record");
-  expect(schedule).toEqual([calendarOf("* * * * *", "UTC").id, (dueAt ?? 0) + 60_000]);
+function expectNextDue(records: readonly JobRecord[]): void {
+  const { nextDue, dueAt } = present(records.at(-1), "there must be a record");
+  expect(nextDue).toEqual({ scheduleId: calendarOf("* * * * *", "UTC").id, at: (dueAt ?? 0) + 60_000 });
 }
 
 function expectPause(records: readonly JobRecord[]): void {
-  expectMark(records);
+  expectNextDue(records);
   const { dueAt } = present(records.at(-1), "there must be a record");
   expect(records.at(-1)).toMatchObject({
-    terms: ["* * * * *", "UTC", 1],
-    pause: [expect.any(Number), true],
-    succeeded: [dueAt, expect.any(Number)],
+    definition: { cron: "* * * * *", timeZone: "UTC", attempts: 1 },
+    pause: { changedAt: expect.any(Number), isPaused: true },
+    succeeded: { dueAt, endedAt: expect.any(Number) },
   });
 }
 
@@ -136,8 +136,8 @@ describe("a data directory", () => {
     expect(records.map(({ attemptsLeft }) => attemptsLeft)).toEqual([undefined, 0]);
   });
 
-  it("0.18.0-schedule-disk has the mark of a schedule", async () => {
-    expectMark(recordsOf(await loadDisk("0.18.0-schedule-disk")));
+  it("0.18.0-schedule-disk has the next due time of a schedule", async () => {
+    expectNextDue(recordsOf(await loadDisk("0.18.0-schedule-disk")));
   });
 
   it("0.19.0-paused-disk has the pause", async () => {
@@ -167,8 +167,8 @@ describe.each(["file", "object"])("a group lease as %s", (form) => {
     expectPause(jobs);
   });
 
-  it("0.18.0-schedule-released has the mark of a schedule", async () => {
-    expectMark((await readLease(`0.18.0-schedule-released-${form}`)).jobs ?? []);
+  it("0.18.0-schedule-released has the next due time of a schedule", async () => {
+    expectNextDue((await readLease(`0.18.0-schedule-released-${form}`)).jobs ?? []);
   });
 
   const threeTickets = [expect.any(String), expect.any(String), expect.any(String)];

@@ -21,11 +21,11 @@ it.each(RELEASED_FRAMES)("the source decodes the last release's $what", ({ by, b
 
 it.each([
   ["0.1.0", "peer_protocol"],
-  ["0.12.0 r9", "peer_protocol"],
-  ["0.17.0 r10", undefined],
-  ["9.0.0 r11", undefined],
+  ["0.18.0 r10", "peer_protocol"],
+  ["0.19.0 r11", undefined],
+  ["9.0.0 r12", undefined],
 ])("a peer of version %s gets the refusal %s", (version, code) => {
-  const local = { group: "app", groupId: null, self: peerAt("app-0", 1), version: "0.18.0" };
+  const local = { group: "app", groupId: null, self: peerAt("app-0", 1), version: "0.20.0" };
   const hello = { ...createHandshake("hello", { ...local, self: peerAt("app-1", 2) }, "app-0"), version };
   expect(validateHandshake(local, hello, null)?.code).toBe(code);
 });

@@ -3,7 +3,7 @@ import * as v from "valibot";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { MAX_SESSION_MESSAGES_PER_TURN, WAITER_TIMEOUT_MS } from "../../src/base/limits.ts";
 import { LockQueue } from "../../src/features/locks/session/lock-queue.ts";
-import { jobRecord } from "../../src/adapters/schemas/state.ts";
+import { encodeJobRecord, jobRecord } from "../../src/adapters/schemas/job-record.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
 import { unixMs } from "../../src/ports/wall-clock.ts";
 import { D } from "../support/timing.ts";
@@ -508,7 +508,7 @@ describe("a request is rejected", () => {
       world
         .core(leader)
         ?.latestJobRecords()
-        .filter((record) => !v.is(jobRecord, record)),
+        .filter((record) => !v.is(jobRecord, encodeJobRecord(record))),
     ).toEqual([]);
     expect(client.all("error")).toMatchObject([{ id: 1, code }]);
     client.send({ ...acquire(2), job: { ...job, run: "second" } });

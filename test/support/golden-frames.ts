@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import * as v from "valibot";
 import type { PeerMessage } from "../../src/ports/transport.ts";
 import { decodeAcceptorFrame, decodeHandshakeResponse, decodeHello } from "../../src/adapters/transport/codec.ts";
-import { decodeDiallerFrame, fromWire } from "./codec.ts";
+import { decodeDiallerFrame } from "./codec.ts";
 
 /** By frame class: the two halves of the handshake, and later frames from the dialing or the accepting end. */
 export const DECODERS = {
@@ -26,8 +26,8 @@ const framesSchema = v.array(
 
 export type GoldenFrame = v.InferOutput<typeof framesSchema>[number];
 
-/** A frame's expected value, with the names that the code uses. */
-export const messageOf = ({ value }: GoldenFrame) => fromWire(value) as PeerMessage;
+/** The message that a frame of a dialler carries. */
+export const messageOf = ({ body }: GoldenFrame) => decodeDiallerFrame(Buffer.from(body)) as PeerMessage;
 
 export function goldenFrames(): readonly GoldenFrame[] {
   return readFrames(readFileSync(new URL("../golden/wire.json", import.meta.url), "utf8"));

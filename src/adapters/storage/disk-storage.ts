@@ -21,7 +21,7 @@ import { corrupt, unreadable } from "./failures.ts";
 import { type Files, type OpenFile, replaceFile, TEMPORARY_SUFFIX } from "./files.ts";
 import { StoredLog } from "./log.ts";
 import { createDirectory, createNodeFiles } from "./node-files.ts";
-import { INITIAL_HARD_STATE, logStartSchema, assertStorable } from "./schemas.ts";
+import { INITIAL_HARD_STATE, encodeAppend, assertStorable } from "./schemas.ts";
 import { encodeLog, encodeRecord } from "./wal-format.ts";
 import { scanWal } from "./wal-scan.ts";
 
@@ -110,14 +110,14 @@ export class DiskStorage implements Storage {
         snapshot: null,
         hardState: INITIAL_HARD_STATE,
       };
-      await this.#rewrite(new StoredLog(assertStorable(logStartSchema, start)));
+      await this.#rewrite(new StoredLog(assertStorable(start)));
     });
   }
 
   async saveSnapshot(snapshot: Snapshot): Promise<void> {
     return this.#runExclusive(async () => {
       const log = present(this.#log, "an identity must be saved before a snapshot");
-      assertStorable(logStartSchema, { ...log.start, snapshot });
+      assertStorable({ ...log.start, snapshot });
       log.rebase(snapshot);
       await this.#rewrite(log);
     });
@@ -130,7 +130,7 @@ export class DiskStorage implements Storage {
       const violation = log.validate(batch);
       assert(violation === null, `a batch must continue the log: ${violation}`);
 
-      const record = encodeRecord(batch, this.#walBytes);
+      const record = encodeRecord(encodeAppend(batch), this.#walBytes);
       const maxBytes = Math.max(WAL_REWRITE_BYTES, WAL_REWRITE_FACTOR * this.#liveBytes);
       if (this.#walBytes + record.length > maxBytes || log.shrinksPromise(batch)) {
         log.apply(batch);

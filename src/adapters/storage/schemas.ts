@@ -4,6 +4,7 @@ import { AssertionError } from "../../base/assert.ts";
 import { term as termOf } from "../../base/types.ts";
 import type { Append, HardState } from "../../ports/storage.ts";
 import {
+  encodeEntry,
   entry,
   groupIdSchema,
   index,
@@ -14,6 +15,7 @@ import {
   snapshot,
   term,
   tokenBase,
+  withEncodedJobs,
 } from "../schemas/state.ts";
 import type { LogStart } from "./log.ts";
 
@@ -43,6 +45,21 @@ export const appendSchema: Schema<Append> = v.object({
   entries: v.array(entry),
 });
 
+/** The inverse of `logStartSchema`. */
+export function encodeLogStart(start: LogStart): unknown {
+  const { release: stored } = start;
+  return {
+    ...start,
+    ...(stored && { release: { ...stored, inheritance: withEncodedJobs(stored.inheritance) } }),
+    snapshot: start.snapshot && withEncodedJobs(start.snapshot),
+  };
+}
+
+/** The inverse of `appendSchema`. */
+export function encodeAppend(batch: Append): unknown {
+  return { ...batch, entries: batch.entries.map(encodeEntry) };
+}
+
 /** Returns a validated copy of `data`. Throws the result of `toError` for the first problem found. */
 export function parseOrThrow<T>(schema: Schema<T>, data: unknown, toError: (problem: string) => Error): T {
   const result = v.safeParse(schema, data, { abortEarly: true });
@@ -52,6 +69,7 @@ export function parseOrThrow<T>(schema: Schema<T>, data: unknown, toError: (prob
 }
 
 /** Validates data before it is written, so that the storage never writes a record that it could not load. */
-export function assertStorable<T>(schema: Schema<T>, data: T): T {
-  return parseOrThrow(schema, data, (problem) => new AssertionError(`stored data must be loadable (${problem})`));
+export function assertStorable(start: LogStart): LogStart {
+  const toError = (problem: string): Error => new AssertionError(`stored data must be loadable (${problem})`);
+  return parseOrThrow(logStartSchema, encodeLogStart(start), toError);
 }

@@ -11,9 +11,9 @@
 import { crc32 } from "node:zlib";
 import { assert } from "../../base/assert.ts";
 import { MAX_APPEND_ENTRIES, MAX_WAL_RECORD_BYTES } from "../../base/limits.ts";
-import type { Append } from "../../ports/storage.ts";
 import { corrupt, unknownVersion } from "./failures.ts";
 import type { StoredLog } from "./log.ts";
+import { encodeAppend, encodeLogStart } from "./schemas.ts";
 
 /** Files of any other version are rejected, except for version 1, which is migrated. */
 export const FORMAT_VERSION = 3;
@@ -61,9 +61,9 @@ export function encodeLog(log: StoredLog): Buffer {
     parts.push(record);
     position += record.length;
   };
-  add(log.start);
+  add(encodeLogStart(log.start));
   for (let from = 0; from < log.entries.length; from += MAX_APPEND_ENTRIES) {
-    add({ entries: log.entries.slice(from, from + MAX_APPEND_ENTRIES) } satisfies Append);
+    add(encodeAppend({ entries: log.entries.slice(from, from + MAX_APPEND_ENTRIES) }));
   }
   return Buffer.concat([fileHeader(position), ...parts]);
 }

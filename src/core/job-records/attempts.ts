@@ -2,7 +2,7 @@
  * The attempts of an occurrence (J15). Only a job's last run has a count, so a record needs a single number. A record
  * that loses the number in a full Lease can only prevent an attempt.
  */
-import { historyOf } from "./history.ts";
+import { occurrenceAt } from "./history.ts";
 import type { JobClaim } from "./operation.ts";
 import type { JobRecord } from "./table.ts";
 
@@ -10,7 +10,7 @@ import type { JobRecord } from "./table.ts";
 export function attemptsLeftOf(record: JobRecord, dueAt: number | null): number {
   const { attemptsLeft = 0 } = record;
   if (attemptsLeft === 0) return 0;
-  const listed = historyOf(record).runs.find((each) => each.dueAt === dueAt);
+  const listed = occurrenceAt(record, dueAt);
   return listed?.run !== record.run || listed.state === "succeeded" || listed.state === "unknown" ? 0 : attemptsLeft;
 }
 

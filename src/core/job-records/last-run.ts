@@ -22,7 +22,7 @@ export function isWithdrawn({ state, durationMs, attemptsLeft = 0 }: JobRecord):
 
 /** Whether the last run is an attempt of an operator's latest request. */
 export function isRequested({ request, dueAt, run }: JobRecord): boolean {
-  return request !== undefined && request[0] === dueAt && request[1] !== run;
+  return request !== undefined && request.dueAt === dueAt && request.afterRun !== run;
 }
 
 /**

@@ -1,9 +1,9 @@
 /** Combines two records of one job (J5). Each function returns what `current` has, unless `other` adds to it. */
 import { MAX_JOB_CLOCK_LEAD_MS } from "../../base/limits.ts";
 import { prevailingAttempt } from "./attempts.ts";
-import { type History, historyOf, type ListedRun, trimmed, withHistory, withRun } from "./history.ts";
+import { withoutWithdrawal } from "./doubt.ts";
+import { type History, occurrenceAt, occurrenceOfRun, trimmed, withOccurrence } from "./history.ts";
 import { isRequested } from "./last-run.ts";
-import { withoutWithdrawal } from "./marks.ts";
 import { latestSuccess } from "./results.ts";
 import { isPaused } from "./steering.ts";
 import {
@@ -13,6 +13,7 @@ import {
   MEMORY_FIELDS,
   memoryOf,
   type MemoryValues,
+  type Occurrence,
   type RunState,
 } from "./table.ts";
 import { acceptedUpdate, hasNewMiss } from "./updates.ts";
@@ -34,14 +35,14 @@ export function mergeRecords(current: JobRecord | undefined, other: JobRecord, w
 /** @param newer the record that has the later run */
 function mergeMemory(current: JobRecord, other: JobRecord, newer: JobRecord, wallMs: number): MemoryValues {
   const doubtOf = (record: JobRecord): number => credibleMemory(record, wallMs + MAX_JOB_CLOCK_LEAD_MS).doubtUntil ?? 0;
-  const hasLaterPause = (other.pause?.[0] ?? -1) > (current.pause?.[0] ?? -1);
+  const hasLaterPause = (other.pause?.changedAt ?? -1) > (current.pause?.changedAt ?? -1);
   // A pause cancels a request that has not started.
   const ownRequest = hasLaterPause && isPaused(other) && !isRequested(current) ? undefined : current.request;
   return {
-    schedule: newer.schedule ?? current.schedule ?? other.schedule,
+    nextDue: newer.nextDue ?? current.nextDue ?? other.nextDue,
     missed: hasNewMiss(current, other, wallMs) ? other.missed : current.missed,
     doubtUntil: doubtOf(other) > doubtOf(current) ? other.doubtUntil : current.doubtUntil,
-    terms: current.terms ?? other.terms,
+    definition: current.definition ?? other.definition,
     since: current.since ?? other.since,
     pause: hasLaterPause ? other.pause : current.pause,
     request: other.startedAt > current.startedAt ? other.request : ownRequest,
@@ -56,35 +57,39 @@ function mergeRuns(current: JobRecord, other: JobRecord): JobRecord {
   const addsOutcome = other.run === current.run && isRunning(current.state) && hasEnded(other.state ?? "unknown");
   const newer = prevailing ?? (addsOutcome || other.startedAt > current.startedAt ? other : current);
 
-  const ours = historyOf(current);
-  const merged = mergeHistories(ours, historyOf(other), prevailing);
-  const repeated = rerun && historyOf(rerun).runs.find(({ run }) => run === rerun.run);
-  const history = repeated ? withRun(merged, repeated) : merged;
-  if (newer === current && isSameHistory(history, ours)) return current;
+  const merged = mergeHistories(current, other, prevailing);
+  const repeated = rerun && occurrenceOfRun(rerun, rerun.run);
+  const history = repeated ? withOccurrence(merged, repeated) : merged;
+  if (newer === current && isSameHistory(history, current)) return current;
 
-  const state = history.runs.find(({ run }) => run === newer.run)?.state ?? "unknown";
-  return withHistory(state === "unknown" ? newer : { ...newer, state }, history);
+  const state = occurrenceOfRun(history, newer.run)?.state ?? "unknown";
+  return { ...newer, ...history, ...(state !== "unknown" && { state }) };
 }
 
 /** An operator's run replaces whatever an older record has of its occurrence, even a success (J21). */
 function isRerunSince(record: JobRecord, older: JobRecord): boolean {
-  const hasSameRun = isRequested(older) && older.dueAt === record.dueAt && older.request?.[1] === record.request?.[1];
+  const hasSameRun =
+    isRequested(older) && older.dueAt === record.dueAt && older.request?.afterRun === record.request?.afterRun;
   return isRequested(record) && !hasSameRun && record.startedAt > older.startedAt;
 }
 
 function mergeHistories(ours: History, theirs: History, prevailing: JobRecord | null): History {
   const floors = [ours.floor, theirs.floor].filter((floor) => floor !== null);
   const floor = floors.length === 0 ? null : Math.max(...floors);
-  const known = ours.runs.map((each) => mergeRun(each, theirs, prevailing));
+  const known = ours.occurrences.map((each) => mergeRun(each, theirs, prevailing));
   const isKnown = new Set(known.map(({ dueAt }) => dueAt));
-  const missing = theirs.runs.filter(({ dueAt }) => !isKnown.has(dueAt) && dueAt > (floor ?? -1));
-  return trimmed({ runs: [...known, ...missing], floor });
+  const missing = theirs.occurrences.filter(({ dueAt }) => !isKnown.has(dueAt) && dueAt > (floor ?? -1));
+  return trimmed({ occurrences: [...known, ...missing], floor });
 }
 
 function isSameHistory(one: History, other: History): boolean {
-  const isSameRun = ({ dueAt, run, state }: ListedRun, at: number): boolean =>
-    other.runs[at]?.dueAt === dueAt && other.runs[at].run === run && other.runs[at].state === state;
-  return one.floor === other.floor && one.runs.length === other.runs.length && one.runs.every(isSameRun);
+  const isSameRun = ({ dueAt, run, state }: Occurrence, at: number): boolean =>
+    other.occurrences[at]?.dueAt === dueAt &&
+    other.occurrences[at].run === run &&
+    other.occurrences[at].state === state;
+  return (
+    one.floor === other.floor && one.occurrences.length === other.occurrences.length && one.occurrences.every(isSameRun)
+  );
 }
 
 /**
@@ -92,10 +97,10 @@ function isSameHistory(one: History, other: History): boolean {
  *
  * @param prevailing the record whose attempt prevails, if both count the attempts of one occurrence (J15).
  */
-function mergeRun(ours: ListedRun, { runs, floor }: History, prevailing: JobRecord | null): ListedRun {
-  const theirs = runs.find(({ dueAt }) => dueAt === ours.dueAt);
+function mergeRun(ours: Occurrence, history: History, prevailing: JobRecord | null): Occurrence {
+  const theirs = occurrenceAt(history, ours.dueAt);
   if (theirs === undefined) {
-    return ours.state === "failed" && ours.dueAt <= (floor ?? -1) ? { ...ours, state: "unknown" } : ours;
+    return ours.state === "failed" && ours.dueAt <= (history.floor ?? -1) ? { ...ours, state: "unknown" } : ours;
   }
   // Nothing may follow a success, even if the other group has given up the same run as interrupted.
   if (ours.state === "succeeded") return ours;

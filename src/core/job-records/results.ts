@@ -1,6 +1,6 @@
-/** A claim overwrites the last run, so its result is first noted in `succeeded` or `failedDue`, for the alert. */
+/** A claim overwrites the last run, so its result is first stored in `succeeded` or `failedDue`, for the alert. */
 import { awaitsAttempt } from "./attempts.ts";
-import { historyOf } from "./history.ts";
+import { occurrenceAt } from "./history.ts";
 import type { JobClaim } from "./operation.ts";
 import type { JobRecord, ScheduleMemory } from "./table.ts";
 
@@ -10,18 +10,18 @@ export const UNSCHEDULED_FAILURE_MS = 25 * 3_600_000;
 export function beforeClaim(record: JobRecord, { dueAt, startedAt }: JobClaim): JobRecord {
   const { failedDue: _, ...withoutFailure } = record;
   const hasLapsed = startedAt > record.startedAt + (record.durationMs ?? 0) + UNSCHEDULED_FAILURE_MS;
-  if (hasLapsed && record.schedule === undefined) return record.failedDue === undefined ? record : withoutFailure;
-  return noted(record, dueAt === null || dueAt !== record.dueAt);
+  if (hasLapsed && record.nextDue === undefined) return record.failedDue === undefined ? record : withoutFailure;
+  return withStoredResult(record, dueAt === null || dueAt !== record.dueAt);
 }
 
 /** There can be thousands of jobs without a schedule, so each of those stores only a failure, until a run has none. */
-export function noted(record: JobRecord, isSuperseded = false): JobRecord {
+export function withStoredResult(record: JobRecord, isSuperseded = false): JobRecord {
   const result = withResult(record, isSuperseded);
-  if (record.schedule !== undefined) return result;
+  if (record.nextDue !== undefined) return result;
 
   const { succeeded, failedDue, ...rest } = result;
   // Some schedulers never report an outcome, and their alert must end too.
-  const isOpen = failedDue !== undefined && failedDue > (succeeded?.[0] ?? -1) && record.state !== undefined;
+  const isOpen = failedDue !== undefined && failedDue > (succeeded?.dueAt ?? -1) && record.state !== undefined;
   if (!isOpen) return record.failedDue === undefined ? record : rest;
   return isSuperseded && failedDue !== record.failedDue ? { ...rest, failedDue } : record;
 }
@@ -31,7 +31,7 @@ export function withResult(record: JobRecord, isSuperseded = false): JobRecord {
   const { state, startedAt, durationMs = 0, failedDue = -1 } = record;
   const dueAt = record.dueAt ?? startedAt;
   if (state === "succeeded") {
-    const succeeded = latestSuccess(record.succeeded, [dueAt, startedAt + durationMs]);
+    const succeeded = latestSuccess(record.succeeded, { dueAt, endedAt: startedAt + durationMs });
     const repaired = withoutUndatedFailure(record);
     return succeeded === record.succeeded ? repaired : { ...repaired, ...(succeeded && { succeeded }) };
   }
@@ -43,10 +43,11 @@ export function withResult(record: JobRecord, isSuperseded = false): JobRecord {
 function withoutUndatedFailure(record: JobRecord): JobRecord {
   const { failedDue, ...rest } = record;
   if (failedDue === undefined || failedDue <= (record.floor ?? -1)) return record;
-  const { runs } = historyOf(record);
-  if (runs.some(({ dueAt }) => dueAt === failedDue)) return record;
+  if (occurrenceAt(record, failedDue) !== undefined) return record;
 
-  const latest = runs.findLast(({ state }) => state === "succeeded" || state === "failed" || state === "interrupted");
+  const latest = record.occurrences.findLast(
+    ({ state }) => state === "succeeded" || state === "failed" || state === "interrupted",
+  );
   return latest === undefined || latest.state === "succeeded" ? rest : { ...rest, failedDue: latest.dueAt };
 }
 
@@ -54,5 +55,6 @@ type Success = ScheduleMemory["succeeded"];
 
 export function latestSuccess(one: Success, other: Success): Success {
   if (one === undefined || other === undefined) return one ?? other;
-  return other[0] > one[0] || other[1] > one[1] ? [Math.max(one[0], other[0]), Math.max(one[1], other[1])] : one;
+  if (other.dueAt <= one.dueAt && other.endedAt <= one.endedAt) return one;
+  return { dueAt: Math.max(one.dueAt, other.dueAt), endedAt: Math.max(one.endedAt, other.endedAt) };
 }

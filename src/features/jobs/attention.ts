@@ -1,7 +1,6 @@
 /** Why a job needs attention according to its record, and for how long. `tenure_job_failed` shows the result. */
 import { awaitsAttempt } from "../../core/job-records/attempts.ts";
-import { historyOf } from "../../core/job-records/history.ts";
-import { hasMark } from "../../core/job-records/marks.ts";
+import { hasNextDue } from "../../core/job-records/next-due.ts";
 import { isBlank, type JobRecord } from "../../core/job-records/table.ts";
 import type { JobFailure } from "./api.ts";
 import type { Calendar } from "./schedule/plan.ts";
@@ -16,8 +15,8 @@ export function attentionOf(record: JobRecord, now: number): JobFailure | null {
 
 /** A failure or a miss outlasts the next success by an hour, unless it is repeated or leaves the history. */
 function overtakenFailureOf(record: JobRecord, now: number): JobFailure | null {
-  const { runs, floor } = historyOf(record);
-  const successes = runs.filter(({ state }) => state === "succeeded");
+  const { occurrences, floor } = record;
+  const successes = occurrences.filter(({ state }) => state === "succeeded");
   const isOpen = (dueAt: number, endedAt: number): boolean => {
     const next = successes.find((each) => each.dueAt > dueAt);
     if (next === undefined) return false;
@@ -27,11 +26,11 @@ function overtakenFailureOf(record: JobRecord, now: number): JobFailure | null {
     return Math.abs(now - Math.max(succeededAt, endedAt)) < ATTENTION_MS;
   };
 
-  const [firstAt = -1, lastAt = -1, foundAt = 0] = record.missed ?? [];
+  const { firstAt = -1, lastAt = -1, foundAt = 0 } = record.missed ?? {};
   const missed = [firstAt, lastAt].filter((dueAt) => dueAt > (floor ?? -1) && !hasSucceeded(record, dueAt));
   if (missed.some((dueAt) => isOpen(dueAt, foundAt))) return "missed";
 
-  const ended = awaitsAttempt(record) ? runs.filter(({ run }) => run !== record.run) : runs;
+  const ended = awaitsAttempt(record) ? occurrences.filter(({ run }) => run !== record.run) : occurrences;
   for (const { dueAt, state } of ended.toReversed())
     if ((state === "failed" || state === "interrupted") && isOpen(dueAt, 0)) return state;
   return null;
@@ -43,12 +42,12 @@ export function isRepaired(record: JobRecord, dueTimes: readonly number[] | null
 }
 
 function hasSucceeded(record: JobRecord, dueAt: number): boolean {
-  return historyOf(record).runs.some((each) => each.dueAt === dueAt && each.state === "succeeded");
+  return record.occurrences.some((each) => each.dueAt === dueAt && each.state === "succeeded");
 }
 
-/** Needs no calendar, but the mark can be a due time of the previous schedule. */
+/** Needs no calendar, but the next due time can belong to the previous schedule. */
 export function mayBeOverdue(record: JobRecord, now: number): boolean {
-  return hasMark(record, now) && (record.schedule?.[1] ?? now) + ATTENTION_MS < now;
+  return hasNextDue(record, now) && (record.nextDue?.at ?? now) + ATTENTION_MS < now;
 }
 
 /** Whether a run has been due for an hour, and no pod has started it or reported it as missed. */

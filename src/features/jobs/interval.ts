@@ -25,11 +25,11 @@ export function longestIntervalMs(record: JobRecord): number | null {
 }
 
 export function periodOfLastRun({ period, dueAt }: JobRecord): number | null {
-  return period?.[1] === dueAt ? period[0] : null;
+  return period?.dueAt === dueAt ? period.lengthMs : null;
 }
 
 function gapsOf({ occurrences }: JobRecord): readonly number[] {
-  return occurrences.slice(1).map(([dueAt], at) => dueAt - (occurrences[at]?.[0] ?? dueAt));
+  return occurrences.slice(1).map(({ dueAt }, at) => dueAt - (occurrences[at]?.dueAt ?? dueAt));
 }
 
 /** A schedule repeats its gaps, whereas runs by hand rarely do. */

@@ -1,6 +1,7 @@
 /** The copy of the schedules' records that every write of the Lease carries, for the next group (J19). */
-import { inDoubt, isScheduled } from "../../core/job-records/marks.ts";
+import { inDoubt } from "../../core/job-records/doubt.ts";
 import { mergeRecords } from "../../core/job-records/merge.ts";
+import { isScheduled } from "../../core/job-records/next-due.ts";
 import { isRunning, type JobRecord, JobTable } from "../../core/job-records/table.ts";
 import type { GroupRecord } from "../../ports/group-lease.ts";
 
@@ -33,7 +34,7 @@ export function jobsWithTicket(
   const table = new JobTable(carried);
   const isNews = ({ name, pause }: JobRecord): boolean => {
     const own = table.get(name);
-    return own === undefined || (pause?.[0] ?? 0) > (own.pause?.[0] ?? 0);
+    return own === undefined || (pause?.changedAt ?? 0) > (own.pause?.changedAt ?? 0);
   };
   return merged(table, lost?.jobsCopy?.jobs.filter(isNews) ?? [], wallMs);
 }

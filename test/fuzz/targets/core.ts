@@ -28,7 +28,7 @@ import {
 import { FOREVER, WITHOUT_FAST_RECOVERY } from "../../support/timing.ts";
 import { mutateJson, tryParseJson } from "../engine/json.ts";
 import { require, type Target } from "../engine/target.ts";
-import { MESSAGE_SCHEMAS } from "../../support/codec.ts";
+import { MESSAGE_SCHEMAS, toSchemaInput } from "../../support/codec.ts";
 
 /** The messages of the assertions that only a member that violates Raft can trigger. */
 const GROUP_ASSERTIONS = [
@@ -124,7 +124,7 @@ function isFar(message: Message): boolean {
 function checkedStep(core: Core, input: Input, now: Now): string {
   const { send } = core.step(input, now);
   for (const { message } of send) {
-    require(accepted(JSON.parse(JSON.stringify(message))) !==
+    require(accepted(JSON.parse(JSON.stringify(toSchemaInput(message)))) !==
       null, `the codec must accept every message that a core sends: ${message.kind}`);
   }
   require(Number.isFinite(core.wakeAt(now)), "a core must have a finite wake-up time");
@@ -153,7 +153,10 @@ function runSteps(input: Buffer): string {
 export function open(): Target {
   const seed = (state: number, ...steps: readonly (readonly [number, number, Message])[]): Buffer =>
     Buffer.from(
-      JSON.stringify({ state, steps: steps.map(([from, afterMs, message]) => ({ from, afterMs, message })) }),
+      JSON.stringify({
+        state,
+        steps: steps.map(([from, afterMs, message]) => ({ from, afterMs, message: toSchemaInput(message) })),
+      }),
     );
   const snapshot = { ...baseOf(configurationOf([0, 1, 2]), 9, 4), removed: [], lock: [] };
   return {

@@ -8,7 +8,7 @@ import type { WireFrame } from "../../../src/adapters/transport/wire.ts";
 import { mutateJson } from "../engine/json.ts";
 import { expectedError, require, same, type Target } from "../engine/target.ts";
 import { goldenBodies } from "./golden.ts";
-import { decodeDiallerFrame, encode, fromWire } from "../../support/codec.ts";
+import { decodeDiallerFrame, encode, fromWire, toSchemaInput } from "../../support/codec.ts";
 
 const HEADER_BYTES = 4;
 
@@ -19,20 +19,22 @@ function decoded(body: Buffer, decode: (body: Buffer) => WireFrame): string {
     require(same(value, again), "a decoded message must round-trip");
     const isDropped = value.kind === "refusal" || value.kind === "unknown";
     require(isDropped ||
-      isPartOf(value, fromWire(JSON.parse(body.toString()))), "a decoded message must match its frame");
+      isPartOf(toSchemaInput(value), fromWire(JSON.parse(body.toString()))), "a decoded message must match its frame");
     return value.kind;
   } catch (error) {
     return expectedError(error, ["frame_malformed"]);
   }
 }
 
-/** The frame may have additional fields from a later version. */
+/** The frame may have additional fields from a later version, and `states` that this one reads as unknown. */
 function isPartOf(part: unknown, whole: unknown): boolean {
   if (typeof part !== "object" || part === null) return same(part, whole);
   if (typeof whole !== "object" || whole === null) return false;
   const fields = new Map(Object.entries(whole));
   const isWholeList = !Array.isArray(part) || part.length === fields.size;
-  return isWholeList && Object.entries(part).every(([name, field]) => isPartOf(field, fields.get(name)));
+  return (
+    isWholeList && Object.entries(part).every(([name, field]) => name === "states" || isPartOf(field, fields.get(name)))
+  );
 }
 
 export function open(): Target {

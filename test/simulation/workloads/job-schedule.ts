@@ -7,7 +7,7 @@
  */
 import { TenureError } from "../../../src/base/errors.ts";
 import { JOB_ATTEMPT_TIMEOUT_MS } from "../../../src/base/limits.ts";
-import { historyOf } from "../../../src/core/job-records/history.ts";
+import { occurrenceAt } from "../../../src/core/job-records/history.ts";
 import { isRunning, type JobRecord, type RunState } from "../../../src/core/job-records/table.ts";
 import { forgetJob } from "../../../src/features/jobs/forget.ts";
 import { EPOCH_2025_MS } from "../../../src/ports/wall-clock.ts";
@@ -67,8 +67,8 @@ function withdrawnDueTimes(versions: readonly JobRecord[]): readonly number[] {
   return versions.flatMap((after, index) => {
     const before = versions[index - 1];
     if (before?.run !== after.run || before.occurrences.length <= after.occurrences.length) return [];
-    const remaining = new Set(after.occurrences.map(([dueAt]) => dueAt));
-    return before.occurrences.map(([dueAt]) => dueAt).filter((dueAt) => !remaining.has(dueAt));
+    const remaining = new Set(after.occurrences.map(({ dueAt }) => dueAt));
+    return before.occurrences.map(({ dueAt }) => dueAt).filter((dueAt) => !remaining.has(dueAt));
   });
 }
 
@@ -193,7 +193,7 @@ export class JobSchedule {
   #attemptCheck({ machine }: JobClient, dueAt: number, attemptsLeft: number): (groupId: string | null) => void {
     const node = machine.sidecar?.node;
     const record = node?.replica?.core.jobs.get("counted");
-    const listed = record && historyOf(record).runs.find((each) => each.dueAt === dueAt);
+    const listed = occurrenceAt(record, dueAt);
     const succeededIn = listed?.state === "succeeded" ? node?.groupId : undefined;
     return (groupId) => {
       const key = `${groupId} ${dueAt}`;
@@ -240,7 +240,7 @@ export class JobSchedule {
   #recordedEnd(groupId: string | null, job: JobName, dueAt: number): RunState | undefined {
     const versions = this.#world.env.checks.log.committedJobRecords(groupId ?? "", job);
     const stateOf = (record: JobRecord): RunState | undefined =>
-      job === "keep" ? record.state : historyOf(record).runs.find((each) => each.dueAt === dueAt)?.state;
+      job === "keep" ? record.state : occurrenceAt(record, dueAt)?.state;
     return versions.map(stateOf).findLast((state) => state !== undefined && !isRunning(state));
   }
 

@@ -56,7 +56,7 @@ export function missedInMs(facts: CallFacts): number | null {
   const { jobClaim, replica, wallMs, waitedMs, pod } = facts;
   const { calledAt, dueAt, periodMs = 0 } = jobClaim;
   const { committed } = replica;
-  if (!hasRun(committed) || hasStartedElsewhere(committed, jobClaim, wallMs)) return null;
+  if (!hasLastRun(committed) || hasStartedElsewhere(committed, jobClaim, wallMs)) return null;
   // A promoted pod also skips a run while the previous one is in progress, which has its own alert.
   if (isRunning(committed.state) && committed.run !== jobClaim.run) return null;
 
@@ -68,7 +68,7 @@ export function missedInMs(facts: CallFacts): number | null {
 
 /** Whether the job's last run suggests that the promoted pods call it at the same time as this one. */
 function isExpectedNow({ jobClaim, replica: { committed } }: CallFacts): boolean {
-  if (!hasRun(committed)) return false;
+  if (!hasLastRun(committed)) return false;
   const { calledAt, dueAt, periodMs = Infinity } = jobClaim;
   if (dueAt === null) return [calledAt, committed.startedAt].every((time) => time % MINUTE_MS < TOGETHER_MS);
 
@@ -79,6 +79,6 @@ function isExpectedNow({ jobClaim, replica: { committed } }: CallFacts): boolean
   return isTogether || (periodMs === Infinity && delayMs < MINUTE_MS);
 }
 
-function hasRun(record: JobRecord | undefined): record is JobRecord {
+function hasLastRun(record: JobRecord | undefined): record is JobRecord {
   return record !== undefined && record.run !== null;
 }

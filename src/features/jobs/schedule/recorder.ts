@@ -1,13 +1,13 @@
-/** Sends the marks, misses and terms of this pod's schedules to the Raft leader (J16). */
+/** Sends the next due times, misses and definitions of this pod's schedules to the Raft leader (J16). */
 import { MAX_JOB_RECORDS } from "../../../base/limits.ts";
 import type { MonotonicMs } from "../../../base/types.ts";
+import type { ScheduleDefinition } from "../../../core/job-records/table.ts";
 import { updateOperation } from "../../../core/job-records/updates.ts";
 import type { Clock } from "../../../ports/clock.ts";
 import type { NodeEvent } from "../../../ports/observer.ts";
 import { unixMs } from "../../../ports/wall-clock.ts";
 import type { JobOperations } from "../operations.ts";
 import { MAX_WAIT_MS, type Plan } from "./plan.ts";
-import type { Terms } from "./terms.ts";
 
 export interface RecorderOptions {
   readonly podName: string;
@@ -38,14 +38,14 @@ export class ScheduleRecorder {
   }
 
   /**
-   * @param terms null if the record does not need them
+   * @param definition null if the record does not need it
    * @param last the result for the caller's previous plan
    */
-  record(name: string, plan: Plan, terms: Terms | null, last: Submitted | null): Submitted | null {
-    const { mark, missed, abandoned } = plan;
-    if ((mark ?? missed ?? abandoned ?? terms) === null) return null;
+  record(name: string, plan: Plan, definition: ScheduleDefinition | null, last: Submitted | null): Submitted | null {
+    const { nextDue, missed, abandoned } = plan;
+    if ((nextDue ?? missed ?? abandoned ?? definition) === null) return null;
     const { clock, jobs, podName } = this.#options;
-    const key = `${mark?.[1]} ${missed?.[1]} ${abandoned?.run}`;
+    const key = `${nextDue?.at} ${missed?.lastAt} ${abandoned?.run}`;
     const at = clock.monotonic();
     if (last?.key === key && at - last.at < MAX_WAIT_MS) return last;
 
@@ -55,9 +55,9 @@ export class ScheduleRecorder {
 
     const now = unixMs(clock);
     const operation = updateOperation(name, podName, {
-      ...(mark && { schedule: mark }),
-      ...(missed && { missed: [...missed, now] }),
-      ...(terms && { terms, since: now }),
+      ...(nextDue && { nextDue }),
+      ...(missed && { missed: { ...missed, foundAt: now } }),
+      ...(definition && { definition, since: now }),
     });
     this.#unanswered += 1;
     jobs.submit(

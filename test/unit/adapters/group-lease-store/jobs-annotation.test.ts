@@ -16,7 +16,10 @@ const GROUP: GroupRecord = {
 };
 
 const schedules = (count: number): JobRecord[] =>
-  Array.from({ length: count }, (_, at) => ({ ...emptyRecord(`tenant-${at}`, "app-0"), schedule: [at, at] }));
+  Array.from({ length: count }, (_, at) => ({
+    ...emptyRecord(`tenant-${at}`, "app-0"),
+    nextDue: { scheduleId: at, at },
+  }));
 const marked = (count: number): GroupRecord => ({ ...GROUP, jobsCopy: { writtenAt: 1, jobs: schedules(count) } });
 
 /** An API server that fails each write whose annotation is longer than the limit. */

@@ -95,7 +95,11 @@ describe("keep times (J3)", () => {
       true,
       false,
     ]);
-    expect(recordOf(job, keep(2_000))).toMatchObject({ run: null, keepUntil: T + 2_000, occurrences: [[T, 1]] });
+    expect(recordOf(job, keep(2_000))).toMatchObject({
+      run: null,
+      keepUntil: T + 2_000,
+      occurrences: [{ dueAt: T, run: 1 }],
+    });
   });
 });
 
@@ -112,7 +116,7 @@ describe("a pod whose clock is a year ahead (J6)", () => {
     );
     const right = claim(100, { dueAt: T });
     expect(isDuplicate(recordOf(...wrong), right)).toBe(false);
-    expect(recordOf(...wrong, right)).toMatchObject({ occurrences: [[T, 100]], floor: T - 1 });
+    expect(recordOf(...wrong, right)).toMatchObject({ occurrences: [{ dueAt: T, run: 100 }], floor: T - 1 });
   });
 });
 
@@ -125,7 +129,7 @@ it("a record expires with its keep time, or after 31 days if it has occurrences 
 it("merged records have the newer run and the occurrences of both (J5)", () => {
   const [older, newer] = [recordOf(claim(1, { dueAt: T })), recordOf(claim(2, { calledAt: T + 5, dueAt: T + 5 }))];
   const merged = mergeRecords(newer, older);
-  expect(merged).toEqual({ ...newer, occurrences: [...older.occurrences, ...newer.occurrences], states: "rr" });
+  expect(merged).toEqual({ ...newer, occurrences: [...older.occurrences, ...newer.occurrences] });
   expect(mergeRecords(older, newer)).toEqual(merged);
   expect(mergeRecords(merged, older)).toBe(merged);
 });

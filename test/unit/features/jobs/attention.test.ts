@@ -1,5 +1,4 @@
 import { describe, expect, it } from "vitest";
-import { withHistory } from "../../../../src/core/job-records/history.ts";
 import { emptyRecord, type JobRecord, type RunState } from "../../../../src/core/job-records/table.ts";
 import { attentionOf, isRepaired } from "../../../../src/features/jobs/attention.ts";
 
@@ -9,16 +8,15 @@ const ENDED_AT = 10 * DAY_MS + 2 * HOUR_MS;
 
 /** The states of the nights up to the tenth, whose run took two hours. A night without a state is not listed. */
 function recordOf(states: readonly (RunState | null)[], more: Partial<JobRecord> = {}): JobRecord {
-  const runs = states.flatMap((state, at) => {
+  const occurrences = states.flatMap((state, at) => {
     const run = 11 - states.length + at;
     return state === null ? [] : [{ dueAt: run * DAY_MS, run, state }];
   });
   const last = { run: 10, dueAt: 10 * DAY_MS, startedAt: 10 * DAY_MS, durationMs: 2 * HOUR_MS };
-  const record = { ...emptyRecord("report", "app-0"), ...last, state: "succeeded", ...more } as const;
-  return withHistory(record, { runs, floor: more.floor ?? null });
+  return { ...emptyRecord("report", "app-0"), ...last, state: "succeeded", occurrences, ...more };
 }
 
-const MISSED = { missed: [8 * DAY_MS, 9 * DAY_MS, 10 * DAY_MS] } as const;
+const MISSED = { missed: { firstAt: 8 * DAY_MS, lastAt: 9 * DAY_MS, foundAt: 10 * DAY_MS } };
 
 describe("a job whose last run has succeeded", () => {
   it.for<readonly [string, JobRecord, string | null]>([

@@ -1,24 +1,12 @@
-/** Whether a schedule still counts, and what it may have started in a lost group (J16, J19). */
-import { MAX_JOB_KEEP_MS } from "../../base/limits.ts";
+/** What a lost group may have started (J19). */
 import { isRequested, isWithdrawn } from "./last-run.ts";
 import { withState } from "./outcome.ts";
-import { isPaused } from "./steering.ts";
 import type { JobRecord } from "./table.ts";
-
-/** A mark expires even if the job keeps running, as it does under another scheduler. */
-export function hasMark({ schedule }: JobRecord, wallMs: number): boolean {
-  return schedule !== undefined && wallMs < schedule[1] + MAX_JOB_KEEP_MS;
-}
-
-/** A pause outlasts its mark. */
-export function isScheduled(record: JobRecord, wallMs: number): boolean {
-  return hasMark(record, wallMs) || isPaused(record);
-}
 
 /** Whether a lost group may have started the first of the occurrences that the record has as missed. */
 export function isMissInDoubt({ missed, doubtUntil = -1 }: JobRecord): boolean {
   // A miss that the lost group itself has found is certain.
-  return missed !== undefined && missed[0] <= doubtUntil && missed[2] >= doubtUntil;
+  return missed !== undefined && missed.firstAt <= doubtUntil && missed.foundAt >= doubtUntil;
 }
 
 /**
