@@ -1,12 +1,4 @@
-/**
- * The state machine of a job's last run, and who has started that run. The record stores neither directly.
- *
- *     none, ended ──claim──► running ──success, or end of the last attempt──► ended
- *                             ▲   │                                             ▲
- *                next attempt │   │ failure, interruption or withdrawal         │ given up
- *                             │   ▼                                             │
- *                            waiting ───────────────────────────────────────────┘
- */
+/** The state of a job's last run, and who has started it (docs/internals/jobs.md#states). Neither is stored. */
 import { awaitsAttempt } from "./attempts.ts";
 import { isRunning, type JobRecord } from "./table.ts";
 
