@@ -71,18 +71,26 @@ describe("a node that stops while it enters a group", () => {
 });
 
 describe("a node that stops while it resets its identity", () => {
-  it("completes the reset before it closes", async () => {
+  it.each([
+    ["after a graceful shutdown", (world: NodeWorld) => world.leave(5)],
+    ["without a graceful shutdown", () => Promise.resolve()],
+  ])("completes the reset before it closes %s", async (_, shutDown) => {
     const world = await wiping();
-    const left = world.leave(5);
-    await runPast(
-      world,
-      left.then(() => world.node(5).close()),
-    );
-  });
+    const node = world.node(5);
+    const removedId = world.self(5).id;
+    let closedId = removedId;
+    const close = async (): Promise<void> => {
+      await shutDown(world);
+      await node.close();
+      closedId = node.replicas.requireSelf().id;
+    };
+    await runPast(world, close());
+    expect(closedId).not.toBe(removedId);
 
-  it("also completes the reset if it is closed without a graceful shutdown", async () => {
-    const world = await wiping();
-    await runPast(world, world.node(5).close());
+    await world.kill(5, "kept");
+    await world.start(5);
+    await world.until("the pod has rejoined", () => world.node(5).replica !== null);
+    expect(world.self(5).id).toBe(closedId);
   });
 });
 
