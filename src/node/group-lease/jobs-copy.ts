@@ -1,18 +1,43 @@
-/** The copy of the schedules' records that every write of the Lease carries, for the next group (J19). */
+/** The copy of the job records that every write of the Lease carries, for the next group (J19). */
 import { inDoubt } from "../../core/job-records/doubt.ts";
 import { mergeRecords } from "../../core/job-records/merge.ts";
 import { isScheduled } from "../../core/job-records/next-due.ts";
 import { isRunning, type JobRecord, JobTable } from "../../core/job-records/table.ts";
+import type { Effects } from "../../core/raft/effect.ts";
 import type { GroupRecord } from "../../ports/group-lease.ts";
 
 /** Other schedulers' runs must not displace the schedules. */
 const MAX_OTHER_RUNS = 16;
 
-export function withJobsCopy(record: GroupRecord, jobs: readonly JobRecord[], wallMs: number): GroupRecord {
-  // The retry of a Kubernetes Job must find the run that was lost with its node.
-  const others = jobs.filter((job) => !isScheduled(job, wallMs) && job.dueAt !== null && isRunning(job.state));
-  const copied = [...jobs.filter((job) => isScheduled(job, wallMs)), ...others.slice(-MAX_OTHER_RUNS)];
+/**
+ * Besides the schedules, the retry of a Kubernetes Job must find the runs that were lost with its node.
+ *
+ * @param isJobPod a retry would repeat this pod's whole command, including the runs that have ended
+ */
+export function withJobsCopy(
+  record: GroupRecord,
+  jobs: readonly JobRecord[],
+  wallMs: number,
+  isJobPod: boolean,
+): GroupRecord {
+  const others = jobs.filter((job) => isOtherRun(job, wallMs));
+  const ended = isJobPod ? others.filter(({ state }) => !isRunning(state)) : [];
+  const latest = [...ended, ...others.filter(({ state }) => isRunning(state))].slice(-MAX_OTHER_RUNS);
+
+  const copied = [...jobs.filter((job) => isScheduled(job, wallMs)), ...latest];
   return copied.length === 0 ? record : { ...record, jobsCopy: { writtenAt: wallMs, jobs: copied } };
+}
+
+/** Whether the batch commits the start or the end of another scheduler's run. */
+export function changesOtherRun(batch: readonly Effects[], wallMs: () => number): boolean {
+  return batch.some(({ apply }) =>
+    apply.some((entry) => entry.kind === "noop" && entry.job !== undefined && isOtherRun(entry.job.record, wallMs())),
+  );
+}
+
+/** Only a due time tells a retry from the next run. */
+function isOtherRun(job: JobRecord, wallMs: number): boolean {
+  return job.dueAt !== null && !isScheduled(job, wallMs);
 }
 
 /** Returns the first records of a group whose predecessor has expired, or was released by an operator. */
