@@ -32,6 +32,10 @@ describe("dist/main.js", () => {
     expect((await readFile(MAIN)).length).toBeLessThan(1_850_000);
   });
 
+  it("is ASCII, because a single other character can double the memory of that text", async () => {
+    expect((await readFile(MAIN, "utf8")).match(/.{0,40}\P{ASCII}/gu)).toBeNull();
+  });
+
   // A recorded release has only this file.
   it("runs from a directory without node_modules and deferred.js", async () => {
     const directory = await createTemporaryDirectory();
