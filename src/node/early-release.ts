@@ -1,5 +1,5 @@
 /**
- * Releases a group whose pods keep running: when witnesses are deserted (G10), or when an operator has raised the token
+ * Releases a group whose pods keep running: a deserted one (G10), or one in which an operator has raised the token
  * ceiling (G8). The Raft leader demotes the other voters (membership/policy.ts), releases the group as the last member
  * of a shutdown would, and starts again without a group.
  *
@@ -26,10 +26,13 @@ export class EarlyRelease {
 
   /** Why this Raft leader would release the group now if it were the only voter, or null. */
   reason(replica: Replica, now: Now): "raisingTokens" | "groupDeserted" | null {
-    const { groupLease } = this.#options;
+    const { groupLease, replicas } = this.#options;
+    if (this.#isStopped || replicas.isInTransition || !replica.core.isWaitOver(now)) return null;
     // Without the API server, no group could follow this one.
-    if (this.#isStopped || !replica.core.isWaitOver(now) || !reachesLease(groupLease, now)) return null;
-    if (groupLease.isTicketInUse) return null;
+    if (!reachesLease(groupLease, now)) return null;
+    // The release would wait for the result of that write, and entering its group would wait for the release.
+    if (groupLease.isBootstrapping) return null;
+
     if (replica.groupLease.isCeilingRaised) return "raisingTokens";
     return this.#witness?.isGroupDeserted(replica, now) === true ? "groupDeserted" : null;
   }

@@ -117,6 +117,7 @@ export class GroupLeaseState {
     return ceiling - used < this.#options.tokenHeadroom / 2;
   }
 
+  /** An operator has requested a new group (G8). */
   get isCeilingRaised(): boolean {
     const { used, ceiling } = this.#core.tokenUsage;
     return isRaised(this.#options.snapshot.tokenBase, used, ceiling);

@@ -11,7 +11,7 @@ import { LEGACY_TOKEN_RANGE, MAX_TOKEN_BASE } from "../../base/limits.ts";
 import { type FencingToken, fencingToken, type LogIndex } from "../../base/types.ts";
 
 /** Tokens available per second of wall-clock time. 2^22 x 2^31 s stays below 2^53 until 2093. */
-const TOKENS_PER_SECOND = 2 ** 22;
+export const TOKENS_PER_SECOND = 2 ** 22;
 
 /**
  * Returns the token base that corresponds to a wall-clock time.
@@ -38,10 +38,15 @@ export function ceilingOf({ tokenBase, tokenCeiling = 0 }: TokenRange): number {
   return tokenCeiling > tokenBase ? tokenCeiling : Math.min(tokenBase + LEGACY_TOKEN_RANGE, Number.MAX_SAFE_INTEGER);
 }
 
-/** A ceiling this far above the group's tokens is not its own reservation, which is half as much (G8). */
+/** Twice the headroom that a renewal reserves, so that not even a writer with a longer log comes near it (G8). */
 export const RAISED_CEILING_GAP = 2 * TOKENS_PER_SECOND;
 
-/** Whether an operator has raised the ceiling, which asks for a new group. The range of an old Lease does not. */
+/**
+ * Whether an operator has raised the ceiling, and so requested a new group. The fixed range of a Lease without a
+ * ceiling is no request.
+ *
+ * @param used the token that corresponds to the end of the log
+ */
 export function isRaised(tokenBase: number, used: number, ceiling: number): boolean {
   return ceiling - used > RAISED_CEILING_GAP && ceiling !== ceilingOf({ tokenBase });
 }

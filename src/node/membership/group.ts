@@ -39,8 +39,8 @@ export interface MembershipInput {
   readonly locations?: ReadonlyMap<MemberId, Location>;
   /** The leader is the last voter, and can no longer admit or promote a member (G9). */
   readonly isClosed?: boolean;
-  /** The leader is a witness that releases the group as soon as it is the only voter (G10). */
-  readonly isDeserted?: boolean;
+  /** The leader releases the group as soon as it is the only voter (G8, G10). */
+  readonly isReleasing?: boolean;
   readonly now: Now;
 }
 

@@ -25,7 +25,7 @@ export interface MembershipOptions {
   readonly snapshots: Pick<SnapshotTransfer, "prepare">;
   readonly features: readonly Hooks[];
   readonly publishedTickets: () => readonly string[];
-  readonly isDeserted: (now: Now) => boolean;
+  readonly isReleasing: (now: Now) => boolean;
   readonly isStopped: () => boolean;
   readonly offer: (input: Input) => boolean;
 }
@@ -65,8 +65,8 @@ export class Membership {
 
   /** Proposes the next membership change, if this node is the Raft leader and one is due. */
   reconcile(now: Now): void {
-    const { publishedTickets, isDeserted } = this.#options;
-    const change = this.joinRequests.reconcile(now, publishedTickets(), isDeserted(now));
+    const { publishedTickets, isReleasing } = this.#options;
+    const change = this.joinRequests.reconcile(now, publishedTickets(), isReleasing(now));
     if (change !== null) this.#options.offer({ kind: "change", change });
     this.#probeDiskIfDue(now);
   }
