@@ -11,7 +11,7 @@ describe("help", () => {
 
   it("lists every command of the reference", () => {
     const reference = readFileSync(new URL("../../../docs/reference/command-line.md", import.meta.url), "utf8");
-    expect(new Set([...commands, "help", "kubectl"])).toEqual(new Set(reference.match(/(?<=^\| `)[a-z][a-z-]*/gmu)));
+    expect(new Set([...commands, "help"])).toEqual(new Set(reference.match(/(?<=^\| `)[a-z][a-z-]*/gmu)));
   });
 
   it.each(["", ...commands.filter((command) => command !== "inject")])("fits on one screen for %j", (command) => {
