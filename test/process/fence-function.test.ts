@@ -245,6 +245,12 @@ describe("tenure_fence", () => {
     expect([await result, await admin("SELECT token FROM tenure_fence")]).toEqual([outcome, stored]);
   });
 
+  it("names the command that ends a lockout, its token and its condition", async () => {
+    await admin(fence(262_400_000_000_009));
+    const hint = expect.stringContaining('stopped writing here, run "tenure raise-tokens 262400000000009"') as string;
+    await expect(admin(fence(8))).rejects.toMatchObject({ ...SUPERSEDED, hint });
+  });
+
   it("keeps scopes and resources apart, including the empty name of the default lock", async () => {
     await admin(fence(9), fence(8, ""), "SELECT tenure_fence(scope => 'shop', resource => 'a', token => 7)");
     await expect(admin("BEGIN", fence(9), fence(7, ""))).rejects.toMatchObject(SUPERSEDED);

@@ -129,6 +129,8 @@ class Cases(Fixture):
             ADMIN.query("UPDATE tenure_fence SET token = token + 1")
             self.deposit(hold, tenure.Fence("shipping", idle_timeout=HOUR))
             self.assertRaisesRegex(tenure.FenceError, "two groups use the scope 'billing'", self.deposit, hold)
+            remedy = f'has stopped writing here.* run "tenure raise-tokens {hold.token + 1}"'
+            self.assertRaisesRegex(tenure.FenceError, remedy, self.deposit, hold)
         self.assertEqual(balance(), 2)
 
     def test_claims_other_resources_and_deleted_rows(self):

@@ -216,6 +216,9 @@ describe.for(TARGETS)("the fence on $title", ({ driver, missing, start }) => {
     const failure = pool.transaction(fence, first, deposit, { resource: "ledger" });
     await expect(failure).rejects.toThrow(FenceError);
     await expect(failure).rejects.toThrow(new RegExp(`token ${second.token} .*"ledger".* token ${first.token}`, "u"));
+    await expect(failure).rejects.toThrow(
+      `has stopped writing here, as in a copied database, run "tenure raise-tokens ${second.token}"`,
+    );
     expect(await pool.query(`${TOKEN} WHERE resource = 'ledger'`)).toBe(String(second.token));
   });
 

@@ -194,7 +194,8 @@ func TestRefusesALowerToken(t *testing.T) {
 	old, sidecar := f.holder(1)
 	successor, _ := f.holder(2)
 	f.expect(f.transact(successor, write), nil)
-	f.expect(f.transact(old, f.mustNotRun), tenure.ErrFence, "has the token 2", "lower token 1", "one scope")
+	f.expect(f.transact(old, f.mustNotRun), tenure.ErrFence, "has the token 2", "lower token 1", "one scope",
+		"has stopped writing here", `run "tenure raise-tokens 2" in a sidecar`)
 	sidecar.Drain(lockName)
 	<-old.Context().Done()
 	f.expect(f.transact(old, f.mustNotRun), tenure.ErrSuperseded)
