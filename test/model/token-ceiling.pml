@@ -16,6 +16,9 @@
  * OLD_LEASE: the model starts with a stored Lease whose ceiling is stale, because a version before 0.6.0 renewed it last.
  * Its group has already issued up to LEGACY tokens, whatever the ceiling.
  *
+ * RAISE: an operator raises the ceiling above the token FOREIGN, by a conditional write. Also checked: every later group
+ * issues only tokens above that one, and a pod takes its group for raised only after that write.
+ *
  * REINSTALL: the Lease and all pods are lost, and PAUSE ticks pass before the next bootstrap. The clock advances by one
  * token per tick, and two pods' clocks differ by at most ERROR. The rule holds under these conditions:
  * - PAUSE is at least ERROR + QUICK * HEADROOM.
@@ -39,6 +42,12 @@
 #define BOOTS 0 /* restarts with the disk */
 #endif
 #define LEGACY 5
+#define FOREIGN 20
+#ifdef MUTANT_RESERVATION_COUNTS_AS_RAISED
+#define GAP (HEADROOM - 1)
+#else
+#define GAP (2 * HEADROOM)
+#endif
 #ifdef REINSTALL
 #define ERROR 1
 #define TICKS 3 /* apart from the pause */
@@ -68,6 +77,8 @@ byte groups = 1, lastToken, lastGroup, boots;
 /* The wall clock, what it has gained on the newest group's log (at most HEADROOM), and the groups replaced early. */
 byte clock, gained, quick;
 bool reinstalled;
+/* The group whose ceiling the operator has raised, and the ceiling of the write in flight. */
+byte raised, raising;
 byte k;
 
 #ifdef MUTANT_TRUSTS_STALE_CEILING
@@ -115,7 +126,7 @@ byte k;
 /* The version changes, so every other write in flight can only fail. */
 inline changeVersion() {
   for (k : 0 .. N - 1) { current[k] = 0; renewing[k] = 0; bootstrapping[k] = 0 }
-  k = 0
+  k = 0; raising = 0
 }
 
 inline write(newCeiling) {
@@ -175,10 +186,16 @@ end: /* Reaching the bounds is not a deadlock. */
 #endif
       printf("pod %d issues token %d in group %d\n", i, USED(i), group[i]);
       assert(USED(i) > lastToken);
+      assert(raised == 0 || group[i] <= raised || USED(i) > FOREIGN);
 #ifdef REACH_RAISED_CEILING
       assert(lastGroup == group[i] || entries[lastGroup] <= HEADROOM);
 #endif
       lastToken = USED(i); lastGroup = group[i] }
+#ifdef RAISE
+  :: d_step {
+      group[i] != 0 && known[i] > USED(i) + GAP ->
+      printf("pod %d would release group %d\n", i, group[i]); assert(group[i] == raised) }
+#endif
   :: d_step { boots < BOOTS -> restart() }
   od
 }
@@ -192,6 +209,16 @@ init {
 #endif
     run Pod(0); run Pod(1)
   }
+#ifdef RAISE
+end:
+  do
+  :: d_step {
+      raised == 0 && raising == 0 -> raising = MAX(FOREIGN, LEASE_CEILING) + GAP; printf("the operator sends a write\n") }
+  :: d_step {
+      raising != 0 ->
+      raised = owner; ceiling = raising; printf("the operator's write is applied: ceiling %d\n", ceiling); changeVersion() }
+  od
+#endif
 #ifdef REINSTALL
 end:
   do

@@ -2,6 +2,9 @@
  * The release of a deserted group (rule G10 of docs/internals/group-lease.md), for the model checker Spin. Pods 0 and 1
  * are witnesses, and pod 2 has the application. A replacement reaches none of them, and has only the Lease.
  *
+ * RAISE: an operator has raised the token ceiling (G8), and pod 0 has an application too. It releases the group by the
+ * same steps while its own application may have a deadline. The replacement then stands for any pod of the next group.
+ *
  * Checked: the replacement holds no lock while the application has a valid deadline for it.
  *
  * Abstractions:
@@ -9,7 +12,7 @@
  *   drift margin makes equal.
  * - Raft is assumed. There is one leader, its wait covers earlier deadlines (L5), and an election either keeps or drops an
  *   uncommitted configuration.
- * - Witness 0 may take the group for deserted at any time, so no timeout matters for safety.
+ * - Pod 0 may take the group for deserted or raised at any time, so no timeout matters for safety.
  * - The old group's group lease does not expire, and its members never read the release.
  * - A write may be applied at any time or never, even after its sender has died.
  * - The old group grants a named lock for LONG_TTL, and the replacement is configured with the shorter TTL.
@@ -35,7 +38,9 @@ byte committed = 7, latest = 7, members = 7;
 byte leader = 2, wait;
 /* The application's deadlines for the default lock and for a named lock, and the replacement's grace period. */
 byte deadline, named, grace;
-/* Witness 0: whether its disk has the member, whether it has restarted, and whether a release is in flight. */
+/* The last deadline that the running process of pod 0 has issued. */
+byte issued;
+/* Pod 0: whether its disk has the member, whether it has restarted, and whether a release is in flight. */
 bool onDisk = true, restarted, releasing;
 
 #ifdef MUTANT_OTHER_VOTERS
@@ -59,6 +64,17 @@ bool onDisk = true, restarted, releasing;
 #define GRACE LONG_TTL
 #endif
 
+#ifdef MUTANT_IGNORES_OWN_DEADLINE
+#define HAS_DEADLINE_PASSED true
+#else
+#define HAS_DEADLINE_PASSED (issued == 0)
+#endif
+#ifdef MUTANT_STORED_BEFORE_DEADLINE
+#define MAY_STORE true
+#else
+#define MAY_STORE HAS_DEADLINE_PASSED
+#endif
+
 #define IS_ACTIVE (leader != NONE && wait == 0 && HAS_QUORUM(latest))
 #define ELECT(pod, set) \
   d_step { \
@@ -72,6 +88,9 @@ bool onDisk = true, restarted, releasing;
 proctype Group() {
   do
   :: d_step { IS_ACTIVE && leader == 2 -> printf("2 may act\n"); deadline = D; assert(lease != replaced) }
+#ifdef RAISE
+  :: d_step { IS_ACTIVE && leader == 0 -> printf("0 may act\n"); deadline = D; issued = D; assert(lease != replaced) }
+#endif
   :: d_step { IS_ACTIVE -> printf("2 is granted a named lock\n"); named = LONG_TTL; assert(lease != replaced) }
   :: ELECT(0, latest) :: ELECT(1, latest) :: ELECT(2, latest)
   :: ELECT(0, committed) :: ELECT(1, committed) :: ELECT(2, committed)
@@ -86,13 +105,18 @@ proctype Group() {
   :: d_step {
       leader == 0 && IS_SOLE_VOTER && IS_WAIT_OVER ->
       printf("0 stops being a member\n");
+#ifdef REACH_STOPS_WHILE_HOLDING
+      assert(deadline == 0);
+#endif
       members = members & ~BIT(0); leader = NONE }
-  :: d_step { !(members & BIT(0)) && onDisk -> printf("0 stores its release\n"); onDisk = false }
-  :: d_step { !(members & BIT(0)) && IS_STORED -> printf("0 sends its release\n"); releasing = true }
+  :: d_step { !(members & BIT(0)) && onDisk && MAY_STORE -> printf("0 stores its release\n"); onDisk = false }
+  :: d_step {
+      !(members & BIT(0)) && IS_STORED && HAS_DEADLINE_PASSED -> printf("0 sends its release\n"); releasing = true }
   :: d_step {
       !restarted ->
       printf("0 restarts\n");
-      restarted = true; members = (onDisk -> members | BIT(0) : members); leader = (leader == 0 -> NONE : leader) }
+      restarted = true; issued = 0;
+      members = (onDisk -> members | BIT(0) : members); leader = (leader == 0 -> NONE : leader) }
   :: d_step { releasing && lease == group -> printf("the release is written\n"); lease = released }
   /* G6 and N5 */
   :: d_step {
@@ -106,7 +130,7 @@ proctype Group() {
   :: d_step { lease == replaced && grace == 0 -> printf("the replacement grants the named lock\n"); assert(named == 0) }
   :: d_step {
       printf("time passes\n");
-      wait = LESS(wait); deadline = LESS(deadline); named = LESS(named); grace = LESS(grace) }
+      wait = LESS(wait); deadline = LESS(deadline); named = LESS(named); grace = LESS(grace); issued = LESS(issued) }
   od
 }
 

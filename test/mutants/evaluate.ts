@@ -48,7 +48,12 @@ const DIRECTED_TESTS: Readonly<Record<string, readonly string[]>> = {
   "src/features/rollouts/": ["test/unit/features/rollouts", "test/integration/rollouts", "test/simulation/rollouts"],
   "src/features/": ["test/unit/features", "test/contract/api-locks", "test/simulation/episodes/slow-episodes"],
   "src/node/": ["test/unit/node", "test/simulation/episodes/slow-episodes", "test/simulation/rollouts"],
-  "src/cli/": ["test/unit/cli/recover", "test/unit/cli/status", "test/integration/total-loss"],
+  "src/cli/": [
+    "test/unit/cli/recover",
+    "test/unit/cli/status",
+    "test/integration/total-loss",
+    "test/integration/raise-tokens",
+  ],
   "src/adapters/api/": ["test/contract/api-locks"],
   "src/adapters/group-lease-store/": [
     "test/contract/group-lease",

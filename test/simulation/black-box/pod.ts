@@ -43,6 +43,8 @@ export class Pod {
   nextLeaseFault: ApiFault | null = null;
   /** False if a test sends the requests itself. */
   hasApplication = true;
+  /** False if a test needs the leader to stay. */
+  resignsAtRandom = true;
   #pauses = 0;
   /** As in src/main.ts, a shutdown begins only once the startup has completed. */
   #started = Promise.resolve();
@@ -157,7 +159,7 @@ export class Pod {
     scheduler.after(prng.between(0, 2 * POLL_MS), () => {
       this.#pollLater();
       const isDraining = this.#request(DEFAULT_LOCK)?.reason === "draining";
-      if (prng.happens(isDraining ? 0.5 : 0.02)) this.#release(DEFAULT_LOCK);
+      if (prng.happens(isDraining ? 0.5 : 0.02) && (isDraining || this.resignsAtRandom)) this.#release(DEFAULT_LOCK);
       for (const lock of NAMED_LOCKS) {
         this.#request(lock);
         if (prng.happens(0.1)) this.#release(lock);

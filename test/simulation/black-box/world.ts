@@ -97,6 +97,8 @@ export class BlackBoxWorld {
     if (ended || event.kind === "renewed") return;
     if (event.kind === "roleChanged" && event.role === "leader") this.elections += 1;
     if (event.kind === "founded" && this.isMixed) this.counters.bootstrapWhileMixed += 1;
+    if (event.kind === "raisingTokens") this.counters.raisingTokens += 1;
+    if (event.kind === "raisingTokens" && this.isMixed) this.counters.raisingTokensWhileMixed += 1;
     this.transcript.add(this.scheduler.nowMs, machine.position, event.kind.length, () => `* ${JSON.stringify(event)}`);
   }
 

@@ -135,6 +135,7 @@ export const PROFILES = {
       fastRecovery: true,
       legacyMember: 0,
       operatorEveryMs: swarm.operatorEveryMs * scale * RECOVERY_RARITY,
+      raiseEveryMs: swarm.raiseEveryMs * scale * RECOVERY_RARITY,
       // Waiting for the grace period of named locks costs more than the recovery itself.
       awaitRecovery: hasClients ? 0.9 : 0,
       bootstrapFault: swarm.bootstrapFault / 5,

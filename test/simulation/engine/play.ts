@@ -12,6 +12,7 @@ import { LockClients } from "../workloads/lock-clients.ts";
 import { checkLockLiveness } from "../invariants/lock-liveness.ts";
 import { applyMemberBound, checkMemberBound } from "../episodes/member-bound.ts";
 import { awaitOperatorCommands, scheduleOperatorCommands } from "../faults/operator-commands.ts";
+import { awaitTokenRaises, scheduleTokenRaises } from "../faults/token-raises.ts";
 import { checkProgramReports, scheduleProgramReports } from "../workloads/programs.ts";
 import { checkQuorumLoss } from "../episodes/quorum-loss.ts";
 import { checkRoles, scheduleRoleChanges } from "../episodes/roles.ts";
@@ -41,6 +42,7 @@ export function play(world: World): LivenessResult {
       jobs?.start();
       schedule?.start();
       scheduleOperatorCommands(env);
+      scheduleTokenRaises(env);
       scheduleProgramReports(env);
       schedulePriorityChanges(env);
       world.runUntil(swarm.faultPhaseMs);
@@ -76,6 +78,7 @@ function runLivenessPhase(
   scheduler.after(0, () => faults.end());
   world.runUntil(scheduler.nowMs);
   while (faults.isReinstalling) world.runUntil(scheduler.nowMs + swarm.unitMs);
+  awaitTokenRaises(world);
   checkMemberBound(world);
   checkRecovery(world, env);
   awaitOperatorCommands(world);

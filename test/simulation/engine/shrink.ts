@@ -55,6 +55,7 @@ const STEPS: readonly ShrinkStep[] = [
       "tokenHeadroom",
       "tombstoneHeartbeats",
       "operatorEveryMs",
+      "raiseEveryMs",
       "slowEpisodes",
       "failedResignation",
     ] as const

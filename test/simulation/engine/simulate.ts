@@ -17,11 +17,20 @@ import type { Swarm, Counters } from "../configuration/swarm.ts";
 import { Violation } from "../invariants/violation.ts";
 import { injectWitnessFaults } from "../episodes/witness-faults.ts";
 import { withDueTimeFaults } from "../workloads/followed-schedule.ts";
+import { withTokenRaises } from "../faults/token-raises.ts";
 import { World } from "./world.ts";
 
 /** Selects a second random sequence, so that drawing the scenario does not affect the one that drives the world. */
 const SCENARIO_STREAM = 2 ** 48;
-const LAYERS = [withScenario, withRoles, withDeployment, withMemberBound, withLocations, withDueTimeFaults];
+const LAYERS = [
+  withScenario,
+  withRoles,
+  withDeployment,
+  withMemberBound,
+  withLocations,
+  withDueTimeFaults,
+  withTokenRaises,
+];
 
 export interface Outcome {
   readonly seed: number;

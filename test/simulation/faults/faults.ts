@@ -31,6 +31,8 @@ const BURSTS: Readonly<Record<RiskyMoment, Burst>> = {
   lockGrant: { stages: [POD_LOSS, ["transfer", "terminate", "rollout"]], pausePaces: 25 },
   // A leader that is elected now accumulates requests that it may not grant.
   groupLeaseLapse: { stages: [["crash", "crash", "partition"]], pausePaces: 2 },
+  // The command's write, each demotion, the wait for the last deadline, and the release.
+  tokenRaise: { stages: [[...POD_LOSS, "terminate", "transfer", "pause", "partition", "apiCut"]], pausePaces: 0 },
 };
 
 export class FaultInjector {
@@ -92,6 +94,8 @@ export class FaultInjector {
     if (scheduler.nowMs < (this.#nextBurstMs.get(moment) ?? 0)) return;
     const { stages, pausePaces } = BURSTS[moment];
     this.#nextBurstMs.set(moment, scheduler.nowMs + prng.exponential(pausePaces * swarm.paceMs));
+    // The steps of a raise follow each other closely, and most should be reached.
+    if (moment === "tokenRaise" && prng.happens(0.6)) return;
     counters.burst += 1;
     let delayMs = 0;
     for (const faults of stages.filter(() => prng.happens(0.8))) {

@@ -1,9 +1,13 @@
 /** The faults of the upgrade simulation. Each seed enables a subset, and every fault is undone after a random time. */
+import { tokenBaseOf } from "../../../src/core/lease/token.ts";
+import { YEAR_SECONDS } from "../faults/token-raises.ts";
 import { LinkFaults } from "../faults/link-faults.ts";
 import { sharing } from "../engine/locations.ts";
 import type { FaultKind } from "../configuration/swarm.ts";
 import type { Pod } from "../black-box/pod.ts";
 import type { BlackBoxWorld } from "../black-box/world.ts";
+import { raiseTokensIn } from "./raise-tokens.ts";
+import { CURRENT } from "./releases.ts";
 
 export const UPGRADE_FAULTS = [
   "crash",
@@ -44,6 +48,24 @@ export class UpgradeFaults {
       this.injectOne();
       this.begin(everyMs);
     });
+  }
+
+  /** An operator runs `raise-tokens` at random times, and a fault often follows the start of the release. */
+  beginRaises(everyMs: number): void {
+    const { scheduler, prng } = this.#world;
+    this.#world.onActivity = (_pod, activity) => {
+      if (activity.kind === "event" && activity.event.kind === "raisingTokens" && prng.happens(0.4))
+        scheduler.after(prng.logUniform(1, 2_000), () => this.injectOne());
+    };
+
+    const raise = (): void => {
+      if (!this.#world.isFaultPhase) return;
+      const { sidecar, clock } = prng.pick(this.#world.pods);
+      const token = tokenBaseOf(clock.wallSeconds(scheduler.nowMs) + prng.pick([0, 0, YEAR_SECONDS * prng.next()]));
+      if (sidecar?.release === CURRENT && !sidecar.machine.paused) void raiseTokensIn(sidecar, token);
+      scheduler.after(prng.exponential(everyMs), raise);
+    };
+    scheduler.after(prng.exponential(everyMs), raise);
   }
 
   end(): void {

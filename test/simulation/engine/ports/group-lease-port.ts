@@ -32,6 +32,8 @@ export class SimulatedGroupLease implements GroupLeaseStore {
     const { object } = this.#env.groupLease;
     const isNewGroup = record.groupId !== this.#sidecar.groupId && record.groupId !== object?.record?.groupId;
     this.#isBootstrap = isNewGroup && version === (object?.version ?? null);
+    if (record.isReleased && this.#env.checks.groups.isRaisePending)
+      this.#env.onRiskyMoment("tokenRaise", this.#sidecar.machine);
     return this.#whenAwake(this.#store.write(record, version));
   }
 
