@@ -24,6 +24,17 @@ try: fcntl.ioctl(os.open("/dev/tty", os.O_RDWR), termios.TIOCNOTTY)
 except OSError: pass
 os.execv(sys.argv[1], sys.argv[1:])`,
 ];
+/** As in a script's background job, the process has a terminal, but not as its standard input. */
+const IN_BACKGROUND = [
+  "python3",
+  "-c",
+  `import fcntl, os, sys, termios
+if os.getsid(0) != os.getpid(): os.setsid()
+master, terminal = os.openpty()
+for descriptor in master, terminal: os.set_inheritable(descriptor, True)
+fcntl.ioctl(terminal, termios.TIOCSCTTY, 0)
+os.execv(sys.argv[1], sys.argv[1:])`,
+];
 
 interface Fixture {
   readonly sidecar: FakeSidecar;
@@ -128,6 +139,23 @@ describe.skipIf(NEEDS !== "")(`tenure-run --schedule${NEEDS}`, { timeout: HANG_T
     await expectOutcomes("succeeded");
     plan(DUE + 60);
     await expectOutcomes("succeeded", "succeeded");
+  });
+
+  it("continues in a background job when its terminal is resized, during a run and between runs", async () => {
+    const { file, start, plan, expectOutcomes } = await setUp();
+    const run = start(`trap "echo forwarded" WINCH; ${AWAIT_STATUS}`, [], IN_BACKGROUND);
+    plan(DUE);
+    await waitForOutput(run, "up\n");
+    run.kill("SIGWINCH");
+    await waitFor(() => expect(run.output).toMatch(/forwarded|has finished its run/u));
+    expect(run.output).toContain("forwarded");
+
+    writeFileSync(file, "0");
+    await expectOutcomes("succeeded");
+    run.kill("SIGWINCH");
+    plan(DUE + 60);
+    await expectOutcomes("succeeded", "succeeded");
+    expect(run.output).not.toContain("warning");
   });
 
   it("withdraws a request that SIGTERM overtakes, so that another pod runs the occurrence", async () => {
