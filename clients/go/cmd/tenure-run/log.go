@@ -1,8 +1,11 @@
 package main
 
 import (
+	"context"
 	"fmt"
+	"log/slog"
 	"os"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -62,3 +65,22 @@ func awaitLog(timeout time.Duration) {
 	case <-time.After(timeout):
 	}
 }
+
+// operator reads what the client has to say.
+type operator struct {
+	slog.Handler
+	hasAttempts bool
+}
+
+func (operator) Enabled(context.Context, slog.Level) bool { return true }
+
+func (o operator) Handle(_ context.Context, record slog.Record) error {
+	if record.Level == slog.LevelWarn {
+		say("warning: %s", withRetryHint(words(record.Message), o.hasAttempts))
+		return nil
+	}
+	say("%s", words(record.Message))
+	return nil
+}
+
+func words(ofClient string) string { return strings.TrimPrefix(ofClient, "tenure: ") }

@@ -62,7 +62,7 @@ func TestComparesTheWorkloadsAgainAfterAnAddressIsReassigned(t *testing.T) {
 func TestTheFormatOfAResponse(t *testing.T) {
 	leader, standby, _ := startPair(t, "wiki", "")
 	conn := connect(t, standby.address, at(leader.address, peerPort))
-	// A relay ignores flags that it does not know, such as 0x20, which the last release sets.
+	// A relay ignores flags that it does not know, such as 0x20.
 	_, _ = conn.Write([]byte("tenure-relay/1\n\x55\x78\x21data"))
 	_ = conn.CloseWrite()
 	expectAll(t, conn, "\x84wiki+data")
