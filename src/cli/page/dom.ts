@@ -41,10 +41,20 @@ export function setText(target: Element | null | undefined, text: string): void 
   if (target && target.textContent !== text) target.textContent = text;
 }
 
-/** Keeps the existing children if they are unchanged, so that a text selection survives a redraw. */
-export function setChildren(target: Element, children: readonly Node[]): void {
-  const created = element("div", "", ...children);
-  if (target.innerHTML !== created.innerHTML) target.replaceChildren(...created.childNodes);
+/**
+ * Replaces only the nodes that have changed, so that a text selection survives while its neighbors are redrawn. A new
+ * node may be discarded, so it must have no event listener.
+ */
+export function setChildren(target: Node, children: readonly Node[]): void {
+  const existing = [...target.childNodes];
+  for (const [index, child] of children.entries()) {
+    const old = existing[index];
+    if (old === undefined) target.appendChild(child);
+    else if (old.isEqualNode(child)) continue;
+    else if (old.cloneNode().isEqualNode(child.cloneNode())) setChildren(old, [...child.childNodes]);
+    else old.replaceWith(child);
+  }
+  for (const surplus of existing.slice(children.length)) surplus.remove();
 }
 
 /** Returns an element of the static page. Throws if it does not exist. */

@@ -51,6 +51,43 @@ const MAILING: JobListResponse = {
   ],
 };
 
+const HELD_UP: JobListResponse = {
+  ...TROUBLED,
+  jobs: [
+    runOf("mailing", "succeeded"),
+    runOf("invoices", "running"),
+    runOf("export", "failed"),
+    runOf("cleanup", "failed"),
+  ],
+  schedules: ["cleanup", "export", "invoices", "mailing"].map((name) => ({ name, ...NIGHTLY })),
+  statuses: [
+    { name: "cleanup", state: "paused", pausedAt: DUE_AT, failure: "failed", failedAt: DUE_AT },
+    { name: "export", state: "overdue", owedAt: DUE_AT, failure: "failed", failedAt: DUE_AT },
+    {
+      name: "invoices",
+      state: "waiting",
+      attempt: 2,
+      attempts: 3,
+      lastOutcome: "failed",
+      retryAt: TROUBLED.now + 40_000,
+      failure: "failed",
+      failedAt: DUE_AT - DAY_MS,
+    },
+    { name: "mailing", state: "paused", pausedAt: DUE_AT },
+  ],
+};
+
+const MOST_LINES_OF_A_STATE = `Math.max(...[...document.querySelectorAll('#jobs td[data-column="State"]')].map((cell) => {
+  const text = new Range();
+  text.selectNodeContents(cell);
+  return text.getClientRects().length;
+}))`;
+
+/** Makes the page's next refresh receive this list. */
+async function show(page: Page, json: JobListResponse): Promise<void> {
+  await page.route("**/jobs", (route) => route.fulfill({ json }));
+}
+
 const column = (page: Page, name: string): Promise<string[]> =>
   page.locator(`#jobs td[data-column="${name}"]:not(.history *)`).allTextContents();
 const historyOn = (page: Page): Promise<string[]> => page.locator(".history tbody td").allTextContents();
@@ -124,6 +161,40 @@ describe.skipIf(BROWSER === null)("the status page's jobs (needs chromium)", () 
     expect(await page.locator("#job-warnings").textContent()).toContain('2 schedules have the name "sync"');
   });
 
+  it("shows how the last run of a paused or overdue job has ended", async () => {
+    const page = await openTroubledPage();
+    await show(page, HELD_UP);
+    await expect
+      .poll(() => column(page, "State"))
+      .toEqual([
+        "paused for 25 min (last run failed)",
+        "overdue (last run failed)",
+        "waiting to retry (attempt 2 of 3 failed, an earlier occurrence failed)",
+        "paused for 25 min (last run succeeded)",
+      ]);
+  });
+
+  it("keeps the order of its rows when another job has started last", async () => {
+    const page = await openTroubledPage();
+    for (const pod of ["app-1", "app-2"]) {
+      const jobs = HELD_UP.jobs.map((job) => ({ ...job, pod }));
+      await show(page, { ...HELD_UP, jobs: pod === "app-1" ? jobs : jobs.toReversed() });
+      await expect.poll(() => column(page, "Pod")).toEqual(jobs.map(() => pod));
+      expect(await column(page, "Job")).toEqual(["cleanup", "export", "invoices", "mailing"]);
+    }
+  });
+
+  it("keeps a long state readable in a narrow window, and in the narrowest table", async () => {
+    const page = await openTroubledPage();
+    await show(page, HELD_UP);
+    await page.getByText("waiting to retry").waitFor();
+    for (const width of [1_040, 1_201]) {
+      await page.setViewportSize({ width, height: 1_200 });
+      expect(await page.evaluate(MOST_LINES_OF_A_STATE), `at ${width} pixels`).toBeLessThanOrEqual(3);
+      expect(await page.evaluate("document.documentElement.scrollWidth")).toBe(width);
+    }
+  });
+
   it("opens a history by keyboard, keeps the focus through a refresh, and reports a history's loss", async () => {
     const page = await openTroubledPage();
     await page.getByRole("button", { name: "mailing" }).press("Enter");
@@ -146,7 +217,7 @@ describe.skipIf(BROWSER === null)("the status page's jobs (needs chromium)", () 
     const page = await openTroubledPage();
     await page.getByRole("button", { name: "mailing" }).click();
     await page.locator(".history table").waitFor();
-    for (const width of [320, 760, 1_021, 1_280]) {
+    for (const width of [320, 760, 1_201, 1_280]) {
       await page.setViewportSize({ width, height: 800 });
       expect(await page.evaluate("document.documentElement.scrollWidth")).toBe(width);
       expect(await page.evaluate(`[...${HIDDEN_VALUES}, ...${BROKEN_VALUES}]`), `at ${width} pixels`).toEqual([]);
