@@ -4,7 +4,7 @@
 # [readme]
 psql --quiet --output=/dev/null --command="
   BEGIN;
-  SELECT tenure_fence('demo', '', $TENURE_TOKEN, '1 s');
+  SELECT tenure_fence('${FENCE_SCOPE:-demo}', '', $TENURE_TOKEN);
   INSERT INTO work (token) VALUES ($TENURE_TOKEN);
   COMMIT;"
 # [/readme]

@@ -32,7 +32,7 @@ def handle(text):
 
 
 # [readme]
-fence = tenure.Fence("shop")
+fence = tenure.Fence(os.environ.get("FENCE_SCOPE", "shop"))
 
 
 def consume(hold):  # hold.name is one of orders/0 to orders/7

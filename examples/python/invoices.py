@@ -32,7 +32,7 @@ def amount_of(customer, month):
 
 
 # [readme]
-fence = tenure.Fence("billing")
+fence = tenure.Fence(os.environ.get("FENCE_SCOPE", "billing"))
 
 
 @tenure.try_run("invoices")

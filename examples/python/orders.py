@@ -16,7 +16,7 @@ import tenure
 from fastapi import FastAPI, HTTPException
 
 app = FastAPI()
-fence = tenure.Fence("shop")
+fence = tenure.Fence(os.environ.get("FENCE_SCOPE", "shop"))
 
 
 @contextmanager

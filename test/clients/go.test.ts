@@ -30,7 +30,7 @@ async function run(cwd: string, env: NodeJS.ProcessEnv, program: string, ...args
 /** The declarations that the examples in the README assume. */
 const README_CONTEXT = `package readme
 import (
-  "context"; "database/sql"; "errors"; "log"; "net/http"; "os/signal"
+  "cmp"; "context"; "database/sql"; "errors"; "log"; "net/http"; "os"; "os/signal"
   "sync"; "sync/atomic"; "syscall"; "testing"; "time"
   tenure "example.com/tenure/clients/go"
   "example.com/tenure/clients/go/tenuretest"

@@ -13,6 +13,7 @@ import tenure.TenureLock;
 
 /** A worker that deposits in a JPA transaction. ../worker-process.ts describes the protocol. */
 final class JpaWorker {
+    private static final String SCOPE = System.getenv().getOrDefault("FENCE_SCOPE", "billing");
     private static final Scanner INPUT = new Scanner(System.in);
 
     @Entity(name = "Entry")
@@ -58,8 +59,8 @@ final class JpaWorker {
 
     private static void deposit(EntityManager entityManager, Hold hold) {
         // [readme]
-        entityManager.createNativeQuery("SELECT tenure_fence('billing', ?1, ?2)")
-                .setParameter(1, Objects.toString(hold.name(), "")).setParameter(2, hold.token()).getSingleResult();
+        entityManager.createNativeQuery("SELECT tenure_fence(?1, ?2, ?3)").setParameter(1, SCOPE)
+                .setParameter(2, Objects.toString(hold.name(), "")).setParameter(3, hold.token()).getSingleResult();
         // [/readme]
         reach("begun");
         Entry entry = new Entry();

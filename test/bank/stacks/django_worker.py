@@ -11,6 +11,7 @@ import tenure
 from django.conf import settings
 from django.db import Error, connection, models, transaction
 
+SCOPE = os.environ.get("FENCE_SCOPE", "billing")
 ADDRESS = {"HOST": "127.0.0.1", "PORT": os.environ["DATABASE_PORT"], "USER": "postgres", "NAME": "postgres"}
 settings.configure(DATABASES={"default": {"ENGINE": "django.db.backends.postgresql", **ADDRESS}})
 django.setup()
@@ -51,7 +52,7 @@ def transfer_under(*holds: tenure.Hold) -> None:
     # [readme]
     with transaction.atomic(), connection.cursor() as cursor:
         for hold in holds:
-            cursor.execute("SELECT tenure_fence('billing', %s, %s)", [hold.name or "", hold.token])
+            cursor.execute("SELECT tenure_fence(%s, %s, %s)", [SCOPE, hold.name or "", hold.token])
         transfer()
     # [/readme]
 
