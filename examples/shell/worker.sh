@@ -40,7 +40,7 @@ step() {
 resign() {
   [[ $token ]] || return 0
   curl --silent --output /dev/null --noproxy '*' --max-time 5 --header 'Content-Type: application/json' \
-    --data "{\"token\":$token}" "$tenure/resign"
+    --data "{\"token\":$token}" "$tenure/resign${1:-}"
 }
 
 # Says for whom it waits, and when there has been no clear answer for 3 s.
@@ -76,7 +76,10 @@ while [[ $stopping == no ]]; do
     read_clock
     # The second half of the time is for the next question, which has to come before the deadline.
     left=$(((deadline - now) / 2))
-    ((left > 0)) && step "$token" "$left" "${BASH_REMATCH[1]} step $((++steps))"
+    if ((left > 0)) && ! step "$token" "$left" "${BASH_REMATCH[1]} step $((++steps))"; then
+      resign '?failed=true' # lets a healthy pod take over
+      sleep 2
+    fi
   elif [[ $answer == *'"reason":"draining"'* ]]; then
     resign # no step is under way here, so this is true: "I have stopped"
   fi

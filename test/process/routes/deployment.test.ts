@@ -19,13 +19,12 @@ const MOST_OF_THE_GRACE_PERIOD = 100;
 const REST_OF_THE_GRACE_PERIOD_MS = 5_000;
 const UNDER_A_SECOND = 3;
 
-/** The guide's promise for each route, and the steps of the longest task to which it applies. */
-const TABLE: Readonly<Record<Route["row"], readonly [promise: string, steps: number]>> = {
-  Consumer: ["The message is finished.", MOST_OF_THE_GRACE_PERIOD],
-  Polling: ["The step is finished.", UNDER_A_SECOND],
-  "Long tasks": ["The task is finished.", MOST_OF_THE_GRACE_PERIOD],
-  "Scheduled job": ["The run is finished.", MOST_OF_THE_GRACE_PERIOD],
-  "Hot standby": ["The work is finished before the demotion.", MOST_OF_THE_GRACE_PERIOD],
+/** The guide's promise for each route. */
+const TABLE: Readonly<Record<Route["row"], string>> = {
+  Consumer: "The message is finished.",
+  Polling: "The task is finished.",
+  "Scheduled job": "The run is finished.",
+  "Hot standby": "The work is finished before the demotion.",
 };
 
 /** The cause of the change of leader that ended the tenure with this token. */
@@ -38,16 +37,16 @@ it("covers every row of the guide's table", () => {
   const guide = readFileSync(join(EXAMPLES, "..", "docs", "guides", "leader-election.md"), "utf8");
   const rows = /^\| Route \| In a rolling update .*\n.*\n(?<rows>(?:\|.*\n)+)/mu.exec(guide)?.groups?.["rows"] ?? "";
   const promises = [...rows.matchAll(/^\| (.*?) \| (.*?) \|/gmu)].map(([, row, promise]) => [row, promise]);
-  expect(promises).toEqual(Object.entries(TABLE).map(([row, [promise]]) => [row, promise]));
+  expect(promises).toEqual(Object.entries(TABLE));
   expect(new Set(ROUTES.map(({ row }) => row))).toEqual(new Set(Object.keys(TABLE)));
 });
 
 it.concurrent.for([...ROUTES, CHART_WORKER])("$file finishes its work, and then resigns", async (route, context) => {
   const pods = await startPods(context, route);
   context.onTestFailed(() => console.error(`${route.file} failed\n${pods.logs()}`));
-  await route.start(pods, TABLE[route.row][1]);
+  await route.start(pods, route.hasShortTasks ? UNDER_A_SECOND : MOST_OF_THE_GRACE_PERIOD);
   // Gives the other pollers time to start.
-  if (route.row === "Polling") await pods.next("five steps", ({ task }) => Number(task) >= 5);
+  if (route.hasShortTasks) await pods.next("five steps", ({ task }) => Number(task) >= 5);
   const { name, token, task, atMs } = await pods.next("a task", ({ event }) => event === "began");
 
   const { exited } = pods.container(name);

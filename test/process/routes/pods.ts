@@ -1,4 +1,4 @@
-/** Three pods that run one example as PID 1 of a container, and the journal of their work. */
+/** Pods that run one example as PID 1 of a container, and the journal of their work. */
 import { appendFileSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
@@ -27,10 +27,13 @@ export class Pods {
   readonly group: LocalGroup;
   /** The task that each crash, freeze or stall struck, and the first task that began after it. */
   readonly outages: (readonly [Entry, Entry])[] = [];
+  /** The pod of each container that has exited. */
+  readonly exits: string[] = [];
   readonly #containers = new Map<string, Singleton>();
   readonly #outputs: (readonly [string, Singleton])[] = [];
   readonly #thaws: { readonly name: string; readonly atMs: number }[] = [];
   readonly #cleanups: (() => unknown)[] = [];
+  #supervise: (name: string, url: string) => Promise<void> = () => Promise.resolve();
   #isClosed = false;
 
   constructor(group: LocalGroup) {
@@ -51,7 +54,7 @@ export class Pods {
 
   /** Starts a container in each pod, and restarts it whenever it exits. */
   run(command: (name: string) => readonly string[], env: (name: string) => Environment = () => ({})): void {
-    const supervise = async (name: string, url: string): Promise<void> => {
+    this.#supervise = async (name: string, url: string): Promise<void> => {
       while (!this.#isClosed) {
         const variables = Object.entries({ POD: name, ...env(name) }).map(([key, value]) => `${key}=${value}`);
         const within = [...UNSHARE, `--wd=${this.group.directory}`, "env", ...variables];
@@ -59,10 +62,16 @@ export class Pods {
         this.#containers.set(name, container);
         this.#outputs.push([name, container]);
         await container.exited;
+        this.exits.push(name);
         await delay(RESTART_DELAY_MS);
       }
     };
-    for (const member of this.group.members) void supervise(member.name, urlOf(member));
+    for (const member of this.group.members) void this.#supervise(member.name, urlOf(member));
+  }
+
+  /** Starts another pod, with the container of `run`. */
+  async add(name: string): Promise<void> {
+    void this.#supervise(name, urlOf(await this.group.startMember(name)));
   }
 
   container(name: string): Singleton {

@@ -13,8 +13,10 @@ const PERIOD_SECONDS = 6;
 export interface Route {
   readonly file: string;
   /** The route's row in the guide's table "What happens to work in progress". */
-  readonly row: "Consumer" | "Polling" | "Long tasks" | "Scheduled job" | "Hot standby";
+  readonly row: "Consumer" | "Polling" | "Scheduled job" | "Hot standby";
   readonly needs: readonly string[];
+  /** True if the example does not poll during a task, which must therefore end before the deadline. */
+  readonly hasShortTasks?: true;
   /** The default lease applies otherwise. */
   readonly leaseDuration?: string;
   /** The limit for a failover, if a stretched lease or a frozen holder makes it longer than for a poller. */
@@ -47,15 +49,15 @@ const unixSecondsOf = ({ atMs }: Entry): number => (Date.now() - uptimeMs() + at
 
 const SPAWN_IMPORTS = 'import { execFile } from "node:child_process"; import { promisify } from "node:util";';
 /** Returns a statement that runs task.sh, for a JavaScript example that begins with SPAWN_IMPORTS. */
-const spawnTask = (token: string, steps: number, signal = "undefined"): string => `await promisify(execFile)(
-  "${TASK}", ["${steps}"], { env: { ...process.env, TENURE_TOKEN: ${token} }, signal: ${signal} });`;
+const spawnTask = (token: string, steps: number): string => `await promisify(execFile)(
+  "${TASK}", ["${steps}"], { env: { ...process.env, TENURE_TOKEN: ${token} } });`;
 
 const NODE_POLLER: Route = {
   file: "poller.mjs",
   row: "Polling",
   needs: [],
-  start(pods, steps = 1) {
-    const work = { "await sleep(500, null, { signal });": spawnTask("token", steps, "signal") };
+  start(pods, steps = 12) {
+    const work = { "await sleep(500);": spawnTask("token", steps) };
     const program = pods.write("program.mjs", SPAWN_IMPORTS + customized("poller/poller.mjs", work));
     pods.run(() => [process.execPath, program]);
   },
@@ -66,6 +68,7 @@ export const CHART_WORKER: Route = {
   file: "worker.mjs",
   row: "Polling",
   needs: [],
+  hasShortTasks: true,
   start(pods, steps = 1) {
     const work = { "await delay(STEP_MS);": spawnTask("status.token", steps) };
     const program = pods.write("program.mjs", SPAWN_IMPORTS + customized("../charts/tenure/scripts/worker.mjs", work));
@@ -77,7 +80,21 @@ const SHELL_POLLER: Route = {
   file: "poller.sh",
   row: "Polling",
   needs: ["bash", "curl"],
+  hasShortTasks: true,
   start: (pods, steps = 1) => pods.run(() => [join(EXAMPLES, "poller", "poller.sh"), TASK, String(steps)]),
+};
+
+/** examples.test.ts takes this worker through the other faults, with its own store. */
+const SHELL_WORKER: Route = {
+  file: "worker.sh",
+  row: "Polling",
+  needs: ["bash", "curl"],
+  hasShortTasks: true,
+  start(pods, steps = 1) {
+    const work = { "  curl --silent --fail ": `  TENURE_TOKEN=$token timeout "$seconds" ${TASK} ${steps} # ` };
+    const program = pods.write("program", customized("shell/worker.sh", work));
+    pods.run(() => [program]);
+  },
 };
 
 /** Returns a Python expression that runs task.sh. */
@@ -88,7 +105,7 @@ const PYTHON_POLLER: Route = {
   file: "poller.py",
   row: "Polling",
   needs: ["python3"],
-  start(pods, steps = 1) {
+  start(pods, steps = 12) {
     const work = `lambda token: ${checkCall(steps)}`;
     const program = pods.write("program", customized("poller/poller.py", { "poll(print)": `poll(${work})` }));
     pods.run(() => ["python3", program]);
@@ -98,7 +115,7 @@ const PYTHON_POLLER: Route = {
 function longTasks(file: string, replacements: Readonly<Record<string, string>>): Route {
   return {
     file,
-    row: "Long tasks",
+    row: "Polling",
     needs: ["ruby"],
     start(pods, steps = 20) {
       const work = `system({ "TENURE_TOKEN" => token.to_s }, "${TASK}", "${steps}", exception: true)`;
@@ -206,6 +223,8 @@ const STANDBY: Route = {
       .catch(() => null);
   },
 };
+
+export const POLLERS: readonly Route[] = [LONG_TASKS, NODE_POLLER, PYTHON_POLLER, SHELL_POLLER, SHELL_WORKER];
 
 /** The slowest come first. */
 export const ROUTES: readonly Route[] = [
