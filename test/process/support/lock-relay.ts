@@ -68,7 +68,7 @@ export class LockRelay {
       const body = Buffer.concat(chunks);
       const status = response.statusCode ?? 0;
       if (path.startsWith("/leader")) this.#recordResponse(body.toString());
-      if (path === "/resign") this.#record.resignations.push({ worker: this.#worker, atMs: sentMs, status });
+      if (path.startsWith("/resign")) this.#record.resignations.push({ worker: this.#worker, atMs: sentMs, status });
       res.writeHead(status, response.headers);
       res.end(body);
     });
