@@ -1,9 +1,8 @@
 /** Sets the lease without Helm, and reports one that differs from `--lease-duration` or is too short. */
 import { durationMsOf } from "../../base/duration.ts";
-import type { Group } from "./group.ts";
+import { type Group, handoverSeconds } from "./group.ts";
 import type { Options } from "./options.ts";
 import type { Report } from "./report.ts";
-import { gracePeriodSecondsOf } from "./sidecar.ts";
 
 /** The default for a singleton, as in the chart. A lost lease restarts the program. */
 const SINGLETON_LEASE = "5s";
@@ -22,9 +21,7 @@ export function defaultLeaseOf({ isSingleton }: Options): string | undefined {
 /** Changes the fields that the chart derives from `lease.duration`. test/chart/inject-values.test.ts compares them. */
 export function setLease(group: Group, duration: string): void {
   const { template, sidecar } = group;
-  const handoverSeconds = (text: unknown): number => Math.ceil(msOf(text) / 500);
-  const otherSeconds = gracePeriodSecondsOf(template) - handoverSeconds(variableOf(group).value);
-  template.spec.terminationGracePeriodSeconds = otherSeconds + handoverSeconds(duration);
+  template.spec.terminationGracePeriodSeconds = group.applicationSeconds + handoverSeconds(duration);
   const failureThreshold = Math.max(3, Math.ceil(msOf(duration) / 10_000) + 1);
   Object.assign(sidecar.livenessProbe ?? {}, { failureThreshold });
   variableOf(group).value = duration;

@@ -1,70 +1,28 @@
 /** Turns a workload into a singleton, whose program runs under tenure-run in one pod at a time. */
-import { isRecord } from "../../base/json.ts";
 import type { Group } from "./group.ts";
+import { takeHooks, takeProbes } from "./handlers.ts";
 import type { Options } from "./options.ts";
 import { checkProbes } from "./probes.ts";
-import { escapeVariables, type Program } from "./program.ts";
+import type { Program } from "./program.ts";
 import { addRelay, type Route, type Target } from "./relay.ts";
 import type { Report } from "./report.ts";
-import type { Container, Handler } from "./schemas.ts";
-import { gracePeriodSecondsOf } from "./sidecar.ts";
+import type { Container } from "./schemas.ts";
+import { gracePeriodSecondsOf, setDrainTimeout } from "./stopping.ts";
 import type { Workload } from "./workload.ts";
 
 /** Three pods can fail over without the API server. */
 const DEFAULT_REPLICAS = 3;
-/** The largest value of TENURE_DRAIN_TIMEOUT. */
-const MAX_DRAIN_SECONDS = 3600;
-
-const PROBES = [
-  ["startupProbe", "--startup-probe"],
-  ["livenessProbe", "--liveness-probe"],
-  ["readinessProbe", "--readiness-probe"],
-] as const;
-const HOOKS = [
-  ["postStart", "--post-start-hook"],
-  ["preStop", "--pre-stop-hook"],
-] as const;
-
-/** Returns a probe or a hook as JSON with numeric ports, or undefined if the kubelet could not run it either. */
-function translate(original: Handler, container: Container, graceSeconds: number | undefined): string | undefined {
-  const handler = structuredClone(original);
-  const request = handler.httpGet ?? handler.tcpSocket ?? handler.grpc;
-  if (!request && !handler.exec && !handler.sleep) return undefined;
-  if (typeof request?.port === "string") {
-    const port = container.ports?.find(({ name }) => name === request.port)?.containerPort;
-    if (port === undefined) return undefined;
-    request.port = port;
-  }
-  handler.terminationGracePeriodSeconds ??= graceSeconds;
-  const withoutNulls = (_: string, value: unknown): unknown =>
-    isRecord(value) ? Object.fromEntries(Object.entries(value).filter(([, each]) => each !== null)) : value;
-  return escapeVariables(JSON.stringify(handler, withoutNulls));
-}
 
 /** The kubelet would run the probes and hooks in standby pods too. Returns the options that replace them. */
 function moveHandlers({ pod, title }: Workload, container: Container, report: Report): string[] {
-  const options: string[] = [];
-  const moved: string[] = [];
-  const move = (key: string, flag: string, handler: Handler | null | undefined): void => {
-    if (!handler) return;
-    const json = translate(handler, container, key === "readinessProbe" ? undefined : gracePeriodSecondsOf(pod));
-    if (json === undefined) return report.changed(title, `removed ${key}, which has no action or an unknown port name`);
-    options.push(`${flag}=${json}`);
-    moved.push(key);
-  };
+  const seconds = gracePeriodSecondsOf(pod);
+  const taken = [...takeProbes(container, container.ports, seconds), ...takeHooks(container, seconds)];
+  for (const { key, option } of taken)
+    if (option === undefined) report.changed(title, `removed ${key}, which has no action or an unknown port name`);
 
-  for (const [key, flag] of PROBES) {
-    move(key, flag, container[key]);
-    delete container[key];
-  }
-  for (const [key, flag] of HOOKS) {
-    move(key, flag, container.lifecycle?.[key]);
-    delete container.lifecycle?.[key];
-  }
-  if (Object.keys(container.lifecycle ?? {}).length === 0) delete container.lifecycle;
-
+  const moved = taken.filter(({ option }) => option !== undefined).map(({ key }) => key);
   if (moved.length > 0) report.changed(title, `moved ${moved.join(", ")} to tenure-run`);
-  return options;
+  return taken.flatMap(({ option }) => option ?? []);
 }
 
 /**
@@ -137,30 +95,30 @@ export function makeSingleton(singleton: Singleton, group: Group, options: Optio
 
   const wrapper = group.run.command ?? [];
   container.command = [...wrapper.slice(0, -1), ...flags, ...options.runOptions, "--", ...program.command];
-  const env = (container.env ??= []);
-  // Server-side apply rejects a repeated variable.
-  env.push(
-    ...[...(group.run.env ?? []), ...podVariables(workload, routes)].filter(
-      ({ name }) => !env.some((each) => each.name === name),
-    ),
-  );
-  (container.volumeMounts ??= []).push(...(group.run.volumeMounts ?? []));
-
-  // Unless the group sets a drain timeout, a transfer gives the program as much time to stop as a pod deletion does.
-  const variables = pod.spec.initContainers?.find(({ name }) => name === group.sidecar.name)?.env;
-  if (!variables?.some(({ name }) => name === "TENURE_DRAIN_TIMEOUT")) {
-    const value = `${Math.min(gracePeriodSecondsOf(pod), MAX_DRAIN_SECONDS)}s`;
-    variables?.push({ name: "TENURE_DRAIN_TIMEOUT", value });
-  }
+  mountRun(workload, container, group, { isNamed: true, hasRelay: routes.length > 0 });
+  // A transfer gives the program as much time to stop as a pod deletion does.
+  setDrainTimeout(pod, group, gracePeriodSecondsOf(pod));
 
   setReplicas(workload, group, options, report);
   return routes;
 }
 
-/** A Job is not named, because its name commonly changes with each release of one program. */
-function podVariables({ manifest, pod }: Workload, routes: readonly Route[]): NonNullable<Container["env"]> {
-  return [
-    ...(manifest.group === "apps" ? [{ name: "TENURE_WORKLOAD", value: manifest.name }] : []),
-    ...(routes.length > 0 ? [{ name: "TENURE_GRACE_PERIOD", value: `${gracePeriodSecondsOf(pod)}s` }] : []),
+/** Gives a container the mount and the variables of tenure-run. */
+export function mountRun(
+  { manifest, pod }: Workload,
+  container: Container,
+  group: Group,
+  { isNamed, hasRelay }: { readonly isNamed: boolean; readonly hasRelay: boolean },
+): void {
+  const { env: common, volumeMounts } = structuredClone(group.run);
+  const variables = [
+    ...(common ?? []),
+    // A Job is not named, because its name commonly changes with each release of one program.
+    ...(isNamed && manifest.group === "apps" ? [{ name: "TENURE_WORKLOAD", value: manifest.name }] : []),
+    ...(hasRelay ? [{ name: "TENURE_GRACE_PERIOD", value: `${gracePeriodSecondsOf(pod)}s` }] : []),
   ];
+  const env = (container.env ??= []);
+  // Server-side apply rejects a repeated variable.
+  env.push(...variables.filter(({ name }) => !env.some((each) => each.name === name)));
+  (container.volumeMounts ??= []).push(...(volumeMounts ?? []));
 }
