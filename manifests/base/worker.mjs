@@ -1,6 +1,7 @@
 /**
  * The example worker performs one step per second while its pod is the leader and the deadline has not passed. Each
  * step logs the fencing token. A real application would send the token with every write.
+ * To write a poller of your own, copy the loop in docs/guides/leader-election.md#polling instead.
  */
 import { setTimeout as delay } from "node:timers/promises";
 

@@ -68,7 +68,10 @@ subjects:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  {{- include "tenure.certificateMetadata" (list . (include "tenure.hookMetadata" (list . $name -1000 $policy))) | nindent 2 }}
+  {{- $metadata := include "tenure.hookMetadata" (list . $name -1000 $policy) | fromYaml }}
+  {{- /* In committed manifests, a hook is an ordinary Job, which Flux must replace. */}}
+  {{- $_ := set $metadata.annotations "kustomize.toolkit.fluxcd.io/force" "enabled" }}
+  {{- include "tenure.certificateMetadata" (list . (toYaml $metadata)) | nindent 2 }}
 spec:
   template:
     metadata:

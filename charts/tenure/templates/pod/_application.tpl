@@ -61,7 +61,7 @@ The application container, or the example worker if workload.image is empty. The
   {{- /* A hook is meant for the program in its own pod, so it must not follow a port name to the relay. */}}
   {{- range $name, $hook := $fields.lifecycle }}
   {{- if kindIs "map" $hook }}
-  {{- $_ := set $fields.lifecycle $name (include "tenure.resolvePorts" (list $ (print "workload.lifecycle." $name) $hook) | fromJson) }}
+  {{- $_ := set $fields.lifecycle $name (include "tenure.resolvePorts" (list $workload.ports (print "workload.lifecycle." $name) $hook "workload.ports") | fromJson) }}
   {{- end }}
   {{- end }}
   {{- end }}

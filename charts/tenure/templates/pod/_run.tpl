@@ -22,15 +22,14 @@ the program is not running, so tenure-run runs the probes instead.
 {{- range $kind := list "startup" "liveness" "readiness" -}}
 {{- $name := printf "%sProbe" $kind -}}
 {{- with get $.Values.workload $name -}}
-{{- $probe := include "tenure.resolvePorts" (list $ (printf "workload.%s" $name) .) | fromJson -}}
+{{- $probe := include "tenure.resolvePorts" (list $.Values.workload.ports (printf "workload.%s" $name) . "workload.ports") | fromJson -}}
 {{- if ne (len (pick $probe "exec" "httpGet" "tcpSocket" "grpc")) 1 -}}
 {{- fail (printf "workload.%s is %s: expected exactly one of exec, httpGet, tcpSocket and grpc" $name (toJson .)) -}}
 {{- end -}}
 {{- if and (ne $kind "readiness") (not $probe.terminationGracePeriodSeconds) -}}
 {{- $_ := set $probe "terminationGracePeriodSeconds" (max 1 $.Values.stopping.applicationSeconds) -}}
 {{- end }}
-{{- /* The kubelet expands $(NAME) in a command, and reduces $$ to $. */}}
-- {{ printf "--%s-probe=%s" $kind (toRawJson $probe) | replace "$" "$$" | toJson }}
+- {{ include "tenure.jsonOption" (list (print $kind "-probe") $probe) | toJson }}
 {{- end -}}
 {{- end -}}
 {{- with .Values.workload.stopSignal }}
@@ -38,12 +37,12 @@ the program is not running, so tenure-run runs the probes instead.
 {{- end -}}
 {{- range $name, $option := dict "postStart" "post-start" "preStop" "pre-stop" -}}
 {{- with and (eq $.Values.workload.hooks "program") (get ($.Values.workload.lifecycle | default dict) $name) -}}
-{{- $hook := include "tenure.resolvePorts" (list $ (print "workload.lifecycle." $name) .) | fromJson -}}
+{{- $hook := include "tenure.resolvePorts" (list $.Values.workload.ports (print "workload.lifecycle." $name) . "workload.ports") | fromJson -}}
 {{- if or (ne (len $hook) 1) (not (pick $hook "exec" "httpGet" "sleep")) -}}
 {{- fail (printf "workload.lifecycle.%s is %s: expected exactly one of exec, httpGet and sleep" $name (toJson .)) -}}
 {{- end -}}
 {{- $_ := set $hook "terminationGracePeriodSeconds" (max 1 $.Values.stopping.applicationSeconds) }}
-- {{ printf "--%s-hook=%s" $option (toRawJson $hook) | replace "$" "$$" | toJson }}
+- {{ include "tenure.jsonOption" (list (print $option "-hook") $hook) | toJson }}
 {{- end -}}
 {{- end -}}
 {{- with include "tenure.relayRoutes" . | fromYamlArray }}
@@ -54,13 +53,18 @@ the program is not running, so tenure-run runs the probes instead.
 {{- end -}}
 {{- end -}}
 
+{{/* The kubelet expands $(NAME) in a command, and reduces $$ to $. Takes a list: the option's name and its value. */}}
+{{- define "tenure.jsonOption" -}}
+{{- printf "--%s=%s" (first .) (toRawJson (last .)) | replace "$" "$$" -}}
+{{- end -}}
+
 {{/*
-Returns a probe or a lifecycle hook as JSON, with a number in place of a port name. Takes a list: the chart context, the
-name of the value and the value.
+Returns a probe or a lifecycle hook as JSON, with a number in place of a port name. Takes a list: the container's ports, the
+handler's name, the handler, and the name of those ports.
 */}}
 {{- define "tenure.resolvePorts" -}}
 {{- $numbers := dict -}}
-{{- range (index . 0).Values.workload.ports -}}
+{{- range first . -}}
 {{- if .name }}{{ $_ := set $numbers .name .containerPort }}{{ end -}}
 {{- end -}}
 {{- $resolved := dict -}}
@@ -68,7 +72,7 @@ name of the value and the value.
 {{- if and (has $key (list "httpGet" "tcpSocket" "grpc")) (kindIs "map" $value) -}}
 {{- $port := get $numbers (toString $value.port) | default $value.port | toString -}}
 {{- if not (regexMatch "^[1-9][0-9]*$" $port) -}}
-{{- fail (printf "%s.%s.port is %q: expected a number, or the name of a port in workload.ports" (index $ 1) $key $port) -}}
+{{- fail (printf "%s.%s.port is %q: expected a number, or the name of a port in %s" (index $ 1) $key $port (last $)) -}}
 {{- end -}}
 {{- $_ := set $value "port" (int $port) -}}
 {{- end -}}

@@ -3,6 +3,27 @@ Verified rollouts. The pod label tenure/verify-rollouts turns them on in the sid
 are then unready, which the leader Service and the PodDisruptionBudget must allow for.
 */}}
 
+{{/*
+A standby pod is ready without running the program, so only a trial stops a singleton's broken release. This turns
+verifyRollouts on for the chart's own singleton, unless a trial cannot work or would cost an outage.
+*/}}
+{{- define "tenure.defaultRollouts" -}}
+{{- $workload := .Values.workload -}}
+{{- if and (kindIs "invalid" .Values.verifyRollouts) $workload.singleton (include "tenure.runsWorkload" .) -}}
+  {{- $isShared := or .Values.maxMembers .Values.workloads -}}
+  {{- $options := include "tenure.optionsOf" (dict "command" (list "tenure-run") "args" $workload.runOptions) | fromJson -}}
+  {{- $cannotLead := or $options.lock (hasKey $workload.podLabels "tenure/eligible") -}}
+  {{- $keepsNoOldPod := and (eq $workload.kind "StatefulSet") (eq (toString .Values.replicas) "1") -}}
+  {{- $needsReadyLeader := eq (toString .Values.leaderService.publishNotReadyAddresses) "false" -}}
+  {{- $isOff := or $isShared $cannotLead $keepsNoOldPod $needsReadyLeader (include "tenure.hasRolloutVariable" .) -}}
+  {{- $_ := set .Values "verifyRollouts" (not $isOff) -}}
+{{- end -}}
+{{- end -}}
+
+{{- define "tenure.hasRolloutVariable" -}}
+{{- if contains `"name":"TENURE_VERIFY_ROLLOUTS"` (toJson .Values.sidecar.env) }}true{{ end -}}
+{{- end -}}
+
 {{/* Whether the values turn verified rollouts on for any workload of the group. */}}
 {{- define "tenure.verifiesRollouts" -}}
 {{- $isOn := .Values.verifyRollouts -}}
@@ -27,7 +48,7 @@ application's own readiness probe, so it is the default only if the kubelet is k
 {{- if hasKey .Values.workload.podLabels "tenure/verify-rollouts" -}}
 {{- fail "workload.podLabels contains tenure/verify-rollouts: use the value verifyRollouts, which also adapts the leader Service and the PodDisruptionBudget" -}}
 {{- end -}}
-{{- if and .Values.verifyRollouts (contains `"name":"TENURE_VERIFY_ROLLOUTS"` (toJson .Values.sidecar.env)) -}}
+{{- if and .Values.verifyRollouts (include "tenure.hasRolloutVariable" .) -}}
 {{- fail "verifyRollouts is true, but sidecar.env sets TENURE_VERIFY_ROLLOUTS for all pods: remove one of them" -}}
 {{- end -}}
 {{- if include "tenure.verifiesRollouts" . -}}

@@ -1,0 +1,57 @@
+{{/*
+Reads a container's command line as tenure-run does. src/cli/inject/command.ts has the same rules. Each template takes
+a container.
+*/}}
+
+{{/* Whether the container has the short form: it starts /opt/tenure/tenure-run, and mounts nothing there. */}}
+{{- define "tenure.lacksRun" -}}
+{{- $lacks := eq (.command | default .args | default (list "") | first | toString) "/opt/tenure/tenure-run" -}}
+{{- range .volumeMounts -}}
+  {{- if regexMatch "^/opt(/tenure(/tenure-run)?)?/?$" (toString .mountPath) }}{{ $lacks = false }}{{ end -}}
+{{- end -}}
+{{- if $lacks }}true{{ end -}}
+{{- end -}}
+
+{{/*
+The options of tenure-run as JSON, with the list of values for each name. They end at `--` or at the program, and are
+empty if the container starts something else.
+*/}}
+{{- define "tenure.optionsOf" -}}
+{{- $words := concat (.command | default list) (.args | default list) | toStrings | default (list "") -}}
+{{- $options := dict -}}
+{{- $isOpen := eq (base (first $words)) "tenure-run" -}}
+{{- $name := "" -}}
+{{- range $word := rest $words -}}
+  {{- $value := $word -}}
+  {{- $isOpen = and $isOpen (or $name (regexMatch "^--?[^-=]" $word)) -}}
+  {{- $isComplete := $name -}}
+  {{- if and $isOpen (not $name) -}}
+    {{- $name = regexFind "[^-=][^=]*" $word -}}
+    {{- $value = regexReplaceAll "^[^=]*=?" $word "" -}}
+    {{- $isComplete = or (contains "=" $word) (has $name (list "try" "retry-failed" "probe-early" "relay-isolate")) -}}
+  {{- end -}}
+  {{- if $isComplete -}}
+    {{- $_ := set $options $name (append (get $options $name | default list) $value) -}}
+    {{- $name = "" -}}
+  {{- end -}}
+{{- end -}}
+{{- toJson $options -}}
+{{- end -}}
+
+{{/*
+The --max-hold of a scheduled job in seconds, or 0 if it has none that can be read here. Prints nothing for any other
+container. The syntax is wider than that of clients/go/cmd/tenure-run/duration.go, which rejects the difference.
+*/}}
+{{- define "tenure.maxHoldSeconds" -}}
+{{- $options := include "tenure.optionsOf" . | fromJson -}}
+{{- if $options.schedule -}}
+  {{- $text := get $options "max-hold" | default (list "") | last | trim | lower -}}
+  {{- $text = regexReplaceAll "^([0-9]+):([0-9]+):" $text "${1}h${2}m" -}}
+  {{- $units := dict "" 1 "ms" 0.001 "mil" 0.001 "s" 1 "m" 60 "h" 3600 "d" 86400 "w" 604800 -}}
+  {{- $seconds := 0.0 -}}
+  {{- range regexMatch "^(pt?)?[0-9.][0-9.a-z ,]*$" $text | ternary (regexFindAll "[0-9.]+ *[a-z]*" $text -1) list -}}
+    {{- $seconds = addf $seconds (mulf (regexFind "[0-9.]+" . | float64) (get $units (regexFind "ms|mil|[a-z]" .))) -}}
+  {{- end -}}
+  {{- ceil $seconds | int64 -}}
+{{- end -}}
+{{- end -}}
