@@ -52,6 +52,8 @@ metadata:
     app.kubernetes.io/name: tenure
     app.kubernetes.io/version: 0.20.0
     helm.sh/chart: tenure-0.20.0
+  annotations:
+    kustomize.toolkit.fluxcd.io/substitute: disabled # Flux cannot parse the template strings
 data:
   worker.mjs: | (as in charts/tenure/scripts)
 ---
@@ -414,6 +416,7 @@ metadata:
     helm.sh/hook: test
     helm.sh/hook-weight: "-1"
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+    kustomize.toolkit.fluxcd.io/substitute: disabled # Flux cannot parse the template strings
 data:
   holder.mjs: | (as in charts/tenure/scripts)
 ---

@@ -66,6 +66,8 @@ metadata:
     app.kubernetes.io/name: tenure
     app.kubernetes.io/version: 0.20.0
     helm.sh/chart: tenure-0.20.0
+  annotations:
+    kustomize.toolkit.fluxcd.io/substitute: disabled # Flux cannot parse the template strings
 data:
   worker.mjs: | (as in charts/tenure/scripts)
 ---
@@ -380,6 +382,8 @@ metadata:
   annotations:
     # Unless Argo CD prunes, the Job of the previous version remains.
     argocd.argoproj.io/compare-options: IgnoreExtraneous
+    # An overlay can change the pod template without changing the name.
+    kustomize.toolkit.fluxcd.io/force: enabled
 spec:
   # Every pod waits for this Job, so it retries for days. By default, it would give up within minutes and delete its pod,
   # together with the error.
@@ -522,6 +526,7 @@ metadata:
     helm.sh/hook: test
     helm.sh/hook-weight: "-1"
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+    kustomize.toolkit.fluxcd.io/substitute: disabled # Flux cannot parse the template strings
 data:
   holder.mjs: | (as in charts/tenure/scripts)
 ---

@@ -99,7 +99,7 @@ export function optionsOf(workload: KubeObject, original: Words): Record<string,
   if (first !== RUN || words.splice(-own.length).join("\n") !== own.join("\n")) return null;
   const entries = words.map((word) => [
     word.slice(2, word.indexOf("=")),
-    JSON.parse(word.slice(word.indexOf("=") + 1)),
+    JSON.parse(word.slice(word.indexOf("=") + 1)) as unknown,
   ]);
   return Object.fromEntries(entries) as Record<string, unknown>;
 }
