@@ -77,7 +77,7 @@ const HELD_UP: JobListResponse = {
   ],
 };
 
-const MOST_LINES_OF_A_STATE = `Math.max(...[...document.querySelectorAll('#jobs td[data-column="State"]')].map((cell) => {
+const MOST_LINES_OF_A_STATE = `Math.max(...[...document.querySelectorAll('#jobs [data-column="State"]')].map((cell) => {
   const text = new Range();
   text.selectNodeContents(cell);
   return text.getClientRects().length;

@@ -32,7 +32,8 @@ async function addDatabase(pods: Pods): Promise<Postgres> {
   pods.onClose(() => postgres.stop());
   await postgres.query("CREATE DATABASE shop");
 
-  const variables = `PATH='${Postgres.env["PATH"]}' PGHOST=127.0.0.1 PGPORT=${postgres.port} PGUSER=postgres PGDATABASE=shop`;
+  const database = `PGHOST=127.0.0.1 PGPORT=${postgres.port} PGUSER=postgres PGDATABASE=shop`;
+  const variables = `PATH='${Postgres.env["PATH"]}' ${database}`;
   pods.write("with-database", `#!/bin/sh\n${variables} FENCE_SCOPE=staging exec "$@"\n`);
   await psql(pods, "-f", join(EXAMPLES, "..", "sql", "fence.sql"), "-f", join(EXAMPLES, "poller", "schema.sql"));
   pods.write("write", `#!/bin/sh\nexec ./with-database ${join(EXAMPLES, "poller", "write.sh")}\n`);
@@ -41,7 +42,7 @@ async function addDatabase(pods: Pods): Promise<Postgres> {
 
 // Only one example runs at a time, because a stall of the machine is a reason to exit.
 describe.for(POLLERS)("$file", (route) => {
-  it.concurrent("outlasts a task that always fails and an outage, and leaves the work to a healthy pod", async (context) => {
+  it.concurrent("outlasts failing tasks and an outage, and leaves the work to a healthy pod", async (context) => {
     context.skip(missingPostgres() !== null, missingPostgres() ?? "");
     const pods = await startPods(context, route, { size: 2 });
     context.onTestFailed(() => console.error(pods.logs()));
