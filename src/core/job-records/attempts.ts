@@ -1,7 +1,4 @@
-/**
- * The attempts of an occurrence (J15). Only a job's last run has a count, so a record needs a single number. A record
- * that loses the number in a full Lease can only prevent an attempt.
- */
+/** The attempts of an occurrence (J15). Only a job's last run has a count, so a record needs a single number. */
 import { occurrenceAt } from "./history.ts";
 import type { JobClaim } from "./operation.ts";
 import type { JobRecord } from "./table.ts";

@@ -2,7 +2,7 @@
 import { awaitsAttempt } from "./attempts.ts";
 import { occurrenceAt } from "./history.ts";
 import type { JobClaim } from "./operation.ts";
-import type { JobRecord, ScheduleMemory } from "./table.ts";
+import { type JobRecord, type ScheduleMemory, storableSum } from "./table.ts";
 
 /** How long the failure of a job without a schedule needs attention, because nothing says that it will run again. */
 export const UNSCHEDULED_FAILURE_MS = 25 * 3_600_000;
@@ -31,7 +31,7 @@ export function withResult(record: JobRecord, isSuperseded = false): JobRecord {
   const { state, startedAt, durationMs = 0, failedDue = -1 } = record;
   const dueAt = record.dueAt ?? startedAt;
   if (state === "succeeded") {
-    const succeeded = latestSuccess(record.succeeded, { dueAt, endedAt: startedAt + durationMs });
+    const succeeded = latestSuccess(record.succeeded, { dueAt, endedAt: storableSum(startedAt, durationMs) });
     const repaired = withoutUndatedFailure(record);
     return succeeded === record.succeeded ? repaired : { ...repaired, ...(succeeded && { succeeded }) };
   }
