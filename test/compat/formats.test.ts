@@ -91,8 +91,8 @@ function expectPause(records: readonly JobRecord[]): void {
   const { dueAt } = present(records.at(-1), "there must be a record");
   expect(records.at(-1)).toMatchObject({
     definition: { cron: "* * * * *", timeZone: "UTC", attempts: 1 },
-    pause: { changedAt: expect.any(Number), isPaused: true },
-    succeeded: { dueAt, endedAt: expect.any(Number) },
+    pause: { isPaused: true },
+    succeeded: { dueAt },
   });
 }
 

@@ -435,7 +435,7 @@ describe("an operator", () => {
     clients.get(removed)?.stop();
     await world.stop(removed);
     await world.run(10_000);
-    expect(scheduled.jobs(remaining).list().schedules).toMatchObject([{ cron: `0 ${remaining} * * *` }]);
+    expect(scheduled.pods.records(remaining)).toMatchObject([{ definition: { cron: `0 ${remaining} * * *` } }]);
   });
 
   it("does not repeat a night in progress at the time of an undone schedule", async () => {
