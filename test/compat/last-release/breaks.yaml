@@ -1,2 +1,4 @@
 # The facts of surface.json that no longer hold. Each break has its upgrade step in a changelog.
 # An entry has the keys facts, which is a regular expression, and reason.
+- facts: "^GET /schedule 409 "
+  reason: In a pod outside a full group, a schedule waits instead of failing.
