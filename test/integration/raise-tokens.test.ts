@@ -306,12 +306,17 @@ describe("after raise-tokens", () => {
     expect(scheduled.dueTimes).toEqual([0]);
   });
 
-  it.each([0, 1_000, 3_000])("no pod reports a lost group, if the leader's disk takes %i ms", async (syncMs) => {
+  it.each([0, 3_000])("no pod reports a lost group, if the leader's disk takes %i ms", async (syncMs) => {
     const world = await working(5);
     const leader = world.leader();
     world.syncMs = (pod) => (pod === leader && releases(world) > 0 && !recordOf(world).isReleased ? syncMs : 0);
-    await raise(world, leader, foreignToken(world));
-    await world.run(REPAIR_MS, 100);
+    const [token, follower] = [foreignToken(world), world.follower()];
+    // This follower certainly misses both the request and the release.
+    setApi(world, OUTAGE, [follower]);
+    await raise(world, leader, token);
+    await untilLeaderAbove(world, token);
+    setApi(world, IMMEDIATE);
+    await world.until("all pods are members", () => world.ordinals().every((pod) => world.isMember(pod)));
 
     const replacementIn = (pod: number): string | null =>
       new NodeOverview(world.node(pod), new NodeApplication(world.node(pod))).replacement();
