@@ -2,8 +2,8 @@
  * The `raise-tokens` command. It only raises the token ceiling in the Lease, which no version ever lowers. The Raft
  * leader then releases the group, and the next group begins above both that ceiling and the wall clock (G8).
  *
- * Invariant: the command writes only for a group that has a Raft leader. Every write prolongs the group lease, and would
- * delay the successor of a lost group (G3).
+ * Invariant: the command writes only for a group that has a Raft leader. Every write prolongs the group lease, and
+ * would delay the successor of a lost group (G3).
  */
 import { messageOf } from "../base/errors.ts";
 import { LEGACY_TOKEN_RANGE, MAX_TOKEN_BASE } from "../base/limits.ts";
@@ -107,8 +107,10 @@ function describePending({ groupId, members, leader }: ClusterResponse, oldGroup
   const member = members.find(({ name }) => name === leader);
   if (groupId !== oldGroupId || member === undefined)
     return "the Lease has the request, but this pod is in no new group yet. Check with status";
+
+  const version = member.version ?? "unknown";
   return [
-    `the Lease has the request, but the leader ${member.name} (version ${member.version ?? "unknown"}) has not acted on it.`,
+    `the Lease has the request, but the leader ${member.name} (version ${version}) has not acted on it.`,
     "Its version may lack this command, or it may not reach the API server. Check with status, or transfer",
     "leadership to an upgraded pod, which then completes the request",
   ].join("\n");

@@ -154,8 +154,8 @@ function explainHigherToken(hold: Hold, row: FenceRow, stored: number): Error {
   if (hold.lost.aborted) return new SupersededError(`a later holder has taken over: ${finding}`);
   return new FenceError(
     `${finding}, although the lock is still held. Probably two groups use one scope, two locks protect one resource, ` +
-      "or the tokens have restarted, as they do with a new FakeSidecar. In tests, clear the table tenure_fence first. " +
-      "If the other group has stopped writing here, as in a copied database, " +
+      "or the tokens have restarted, as they do with a new FakeSidecar. In tests, clear the table tenure_fence " +
+      "first. If the other group has stopped writing here, as in a copied database, " +
       `run "tenure raise-tokens ${stored}" in a sidecar of this one`,
   );
 }
