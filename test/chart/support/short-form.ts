@@ -92,7 +92,7 @@ export function stopsIn(workload: KubeObject, seconds: number, drainTimeout?: st
   );
 }
 
-/** The options that the first container has gained, with their parsed values. It is null if any other word has changed. */
+/** The first container's new options, with their parsed values. It is null if any other word has changed. */
 export function optionsOf(workload: KubeObject, original: Words): Record<string, unknown> | null {
   const [, ...own] = wordsOf(original);
   const [first, ...words] = wordsOf(at(podSpecOf(workload), "containers", 0) as Words);
