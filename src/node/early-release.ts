@@ -11,7 +11,7 @@ import type { Release } from "./group-lease/release.ts";
 import type { NodeParts } from "./parts.ts";
 import type { Replica } from "./replica.ts";
 import { finalTermsOf } from "./shutdown/departure.ts";
-import { Sleeper } from "./timers.ts";
+import { Sleeper } from "./timers/sleeper.ts";
 import { reachesLease, type Witness } from "./witness.ts";
 
 export class EarlyRelease {

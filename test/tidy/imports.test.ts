@@ -38,7 +38,7 @@ const NODE_LAYERS: readonly (readonly string[])[] = [
     "phase.ts",
     "pod-name.ts",
     "event.ts",
-    "timers.ts",
+    "timers",
     "runner.ts",
     "peers.ts",
     "request-tracker.ts",
@@ -152,7 +152,7 @@ describe("imports", () => {
     ["of a missing file", "src/node/peers.ts", 'import { b } from "./b";', "does not exist"],
     ["in a module without a layer", "src/util/a.ts", "", "has no layer"],
     ["from a higher part of the node", "src/node/membership/a.ts", 'import "../node.ts";', "higher layer of src/node"],
-    ["between independent parts of the node", "src/node/peers.ts", 'import "./timers.ts";', "same layer of src/node"],
+    ["between independent parts of the node", "src/node/peers.ts", 'import "./phase.ts";', "same layer of src/node"],
     ["past LocalLocks", "src/features/locks/a.ts", 'import "./pod/requests.ts";', "private to LocalLocks"],
     ["of a feature by the node", "src/node/peers.ts", 'import "../features/jobs/b.ts";', "higher layer"],
     [
@@ -168,7 +168,7 @@ describe("imports", () => {
       findImportProblems(
         treeOf({
           ...others,
-          "src/node/timers.ts": "",
+          "src/node/phase.ts": "",
           "test/chart/b.ts": "",
           "test/unit/b.ts": "",
           "src/features/locks/pod/requests.ts": "",

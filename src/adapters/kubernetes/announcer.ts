@@ -1,5 +1,5 @@
 /**
- * Publishes the holder of the default lock to the cluster, by updating the leader Service, labeling the leader's pod and
+ * Publishes the holder of the default lock to the cluster, by updating the leader Service, labeling the pod and
  * creating Events. The lock never waits for these updates, so a slow or unavailable API server delays only what other
  * components see.
  */

@@ -19,7 +19,7 @@ import type { Clock } from "../../ports/clock.ts";
 import type { NodeEvent } from "../../ports/observer.ts";
 import { CAUSES, type Intent } from "../../core/succession/causes.ts";
 import type { PodState } from "../pod-state.ts";
-import { Sleeper } from "../timers.ts";
+import { Sleeper } from "../timers/sleeper.ts";
 import type { DeadlineIssuer } from "./status.ts";
 
 /** A stopping pod passes on a deadline that is further beyond its drain timeout, because it may have only 2 s. */

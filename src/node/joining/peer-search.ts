@@ -14,7 +14,7 @@ import type { PeerAddress } from "../../ports/discovery.ts";
 import type { ProbeResult } from "../../ports/transport.ts";
 import type { LocalState } from "../group-lease/policy.ts";
 import type { NodeParts } from "../parts.ts";
-import { Sleeper } from "../timers.ts";
+import { Sleeper } from "../timers/sleeper.ts";
 import { IncompatiblePeers } from "./incompatible-peers.ts";
 
 /** Backoff between rounds. A new pod should join within a second, but a fruitless search should cause little load. */

@@ -9,7 +9,7 @@ import type { MembershipMessage, Transport } from "../../ports/transport.ts";
 import type { Applicant } from "../group-lease/census.ts";
 import type { NodeOptions } from "../options.ts";
 import type { SnapshotTransfer } from "../snapshot-transfer.ts";
-import { Debouncer } from "../timers.ts";
+import { Debouncer } from "../timers/debouncer.ts";
 import { checkIntervalMs, JoinRequests } from "./join-requests.ts";
 import { Places } from "./places.ts";
 import { needsDiskProbe } from "./policy.ts";

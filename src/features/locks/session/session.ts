@@ -10,7 +10,7 @@ import { TenureError } from "../../../base/errors.ts";
 import { MAX_LOCK_NAME_BYTES, WAITER_TIMEOUT_MS } from "../../../base/limits.ts";
 import { isLockName } from "../../../base/lock-name.ts";
 import { type MonotonicMs, monotonicMs, type Now } from "../../../base/types.ts";
-import { DeadlineTimer } from "../../../node/timers.ts";
+import { DeadlineTimer } from "../../../node/timers/deadline-timer.ts";
 import { isSetName } from "../protocol/name.ts";
 import {
   type AcquireMessage,

@@ -1,7 +1,7 @@
 /** The timer for state that changes without an input, such as the expiry of a lease. */
 import { describe, expect, it } from "vitest";
 import { holderMs, type MonotonicMs, monotonicMs } from "../../../src/base/types.ts";
-import { DeadlineTimer } from "../../../src/node/timers.ts";
+import { DeadlineTimer } from "../../../src/node/timers/deadline-timer.ts";
 import type { Clock } from "../../../src/ports/clock.ts";
 
 /** A clock that the test advances manually. */
