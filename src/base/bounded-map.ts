@@ -2,6 +2,9 @@
 export function setNewest<Key, Value>(map: Map<Key, Value>, key: Key, value: Value, maxSize: number): void {
   map.delete(key);
   map.set(key, value);
+  if (map.size <= maxSize) return;
+
+  // Finding the first key skips every deleted entry, so doing that in each call would be quadratic.
   const [oldest = key] = map.keys();
-  if (map.size > maxSize) map.delete(oldest);
+  map.delete(oldest);
 }
