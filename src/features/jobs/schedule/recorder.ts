@@ -1,6 +1,7 @@
 /** Sends the next due times, misses and definitions of this pod's schedules to the Raft leader (J16). */
 import { MAX_JOB_RECORDS } from "../../../base/limits.ts";
 import type { MonotonicMs } from "../../../base/types.ts";
+import type { JobOperation } from "../../../core/job-records/operation.ts";
 import type { ScheduleDefinition } from "../../../core/job-records/table.ts";
 import { updateOperation } from "../../../core/job-records/updates.ts";
 import type { Clock } from "../../../ports/clock.ts";
@@ -53,20 +54,19 @@ export class ScheduleRecorder {
     if (abandoned !== undefined)
       jobs.submit(() => ({ kind: "finish", name, ...abandoned, durationMs: null, givesUp: true }));
 
-    const now = unixMs(clock);
-    const operation = updateOperation(name, podName, {
-      ...(nextDue && { nextDue }),
-      ...(missed && { missed: { ...missed, foundAt: now } }),
-      ...(definition && { definition, since: now }),
-    });
+    const since = unixMs(clock);
+    // A miss is dated at each transmission. The next group would take an older one as certain, despite its doubt (J19).
+    const operation = (): JobOperation =>
+      updateOperation(name, podName, {
+        ...(nextDue && { nextDue }),
+        ...(missed && { missed: { ...missed, foundAt: unixMs(clock) } }),
+        ...(definition && { definition, since }),
+      });
     this.#unanswered += 1;
-    jobs.submit(
-      () => operation,
-      ({ kind }) => {
-        this.#unanswered -= 1;
-        if (kind === "full") this.#fullAt = clock.monotonic();
-      },
-    );
+    jobs.submit(operation, ({ kind }) => {
+      this.#unanswered -= 1;
+      if (kind === "full") this.#fullAt = clock.monotonic();
+    });
     return { key, at };
   }
 }
