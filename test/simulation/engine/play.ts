@@ -53,6 +53,7 @@ export function play(world: World): LivenessResult {
         schedule?.checkLiveness();
         jobs?.checkLiveness();
       });
+      schedule?.checkUndoneRollout();
       return liveness;
     });
   } catch (error) {

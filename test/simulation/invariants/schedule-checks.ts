@@ -1,9 +1,10 @@
 /**
  * Judges one schedule across all of its groups, by the starts and ends in the applications, by the alerts, and by what
- * an operator was told (J16, J18 to J21). No job record enters a verdict. The Lease and the group of a pod only show
- * whether the cause of an exception is present.
+ * an operator was told (J16, J18 to J21). The job records, the Lease and the group of a pod only show whether the cause
+ * of an exception is present.
  */
-import type { Schedule } from "../../../src/features/jobs/schedule/plan.ts";
+import type { JobRecord } from "../../../src/core/job-records/table.ts";
+import type { Calendar, Schedule } from "../../../src/features/jobs/schedule/plan.ts";
 import { type GroupRecord, NOTICE_GROUP_ID } from "../../../src/ports/group-lease.ts";
 import { EPOCH_2025_MS, unixMs } from "../../../src/ports/wall-clock.ts";
 import { WALL_EPOCH_MS } from "../engine/clocks.ts";
@@ -36,6 +37,8 @@ class Occurrence {
   isInterrupted = false;
   /** How many groups had been lost before the last one that reported it as missed. */
   missedAfterLosses: number | null = null;
+  /** Whether that report was a range with this occurrence inside, whose claim the group had already accepted. */
+  isEnclosed = false;
   isAlerted = false;
 }
 
@@ -51,9 +54,32 @@ interface Loss {
   readonly stoppedAt: number;
 }
 
+/**
+ * A claim leaves the next due time alone if the sidecar has restarted since the plan. Its run then counts as one by
+ * hand, and one log line can have the misses on both sides of it (J16).
+ */
+function mayBeEnclosed({ hasRestarted }: Run, { isEnclosed }: Occurrence): boolean {
+  return hasRestarted && isEnclosed;
+}
+
+function isDue({ next }: Calendar, dueAt: number): boolean {
+  return next(dueAt - 1) === dueAt;
+}
+
+function dueTimesOf({ next }: Calendar, [firstAt, lastAt]: Span): readonly number[] {
+  const dueTimes: number[] = [];
+  for (let dueAt = next(firstAt - 1); dueAt <= lastAt; dueAt = next(dueAt)) dueTimes.push(dueAt);
+  return dueTimes;
+}
+
 export class ScheduleChecks {
   readonly name: string;
+  /** Its calendar has the due times of all variants. */
   readonly schedule: Schedule;
+  /** The calendars that the job can have. */
+  readonly variants: readonly Calendar[];
+  /** The variant that the last rollout has left. */
+  calendar: Calendar;
   readonly #env: Environment;
   readonly #occurrences = new Map<number, Occurrence>();
   readonly #requests = new Set<Request>();
@@ -66,14 +92,20 @@ export class ScheduleChecks {
   #isStored = false;
   /** The occurrences after this time are owed. Null until the group has recorded the schedule's first request. */
   #owedAfter: number | null = null;
-  /** What was owed under the Leases that have been deleted. */
-  readonly #owedBefore: Span[] = [];
+  /** What was owed under earlier calendars, and under the Leases that have been deleted. */
+  readonly #owedBefore: number[] = [];
   #lastListedSuccess = 0;
+  #lastStarted = 0;
+  #isChanging = false;
+  /** A change that the group has not recorded by this time spans a due time. Nothing is then owed until a run starts. */
+  #changeDeadline = Infinity;
 
-  constructor(env: Environment, name: string, schedule: Schedule) {
+  constructor(env: Environment, name: string, schedule: Schedule, variants = [schedule.calendar]) {
     this.#env = env;
     this.name = name;
     this.schedule = schedule;
+    this.variants = variants;
+    this.calendar = env.prng.pick(variants);
   }
 
   startsOf(dueAt: number): number {
@@ -104,6 +136,11 @@ export class ScheduleChecks {
       counters[this.#isOnSchedule(run.dueAt) ? "scheduleRerun" : "scheduleExtraRun"] += 1;
     }
 
+    if (!this.#isChanging && this.#isFirstAttempt(run) && !hasRestarted && isDue(this.calendar, run.dueAt)) {
+      this.#lastStarted = run.dueAt;
+      if (groupId === this.#lease?.groupId) this.#changeDeadline = Infinity;
+    }
+
     occurrence.runs.push(run);
     counters[this.#isFirstAttempt(run) ? "scheduleStarted" : "scheduleRetried"] += 1;
     return (outcome) => {
@@ -111,12 +148,17 @@ export class ScheduleChecks {
     };
   }
 
-  onMissLogged({ machine, groupId }: NodeProcess, span: Span, mayHaveRun: boolean): void {
+  onMissLogged({ machine, groupId, core }: NodeProcess, span: Span, mayHaveRun: boolean): void {
     this.#env.counters[mayHaveRun ? "scheduleInDoubt" : "scheduleMissed"] += 1;
-    for (const dueAt of mayHaveRun ? [] : this.#dueTimesIn(span)) {
+    const claims = core?.latestJobs().get(this.name)?.occurrences ?? [];
+    const [first = [], ...others] = mayHaveRun ? [] : this.#readingsOf(span);
+    for (const dueAt of first.filter((each) => others.every((other) => other.includes(each)))) {
       const occurrence = this.#at(dueAt);
       occurrence.missedAfterLosses = this.#lossesBefore.get(groupId) ?? 0;
-      const isFalse = occurrence.runs.some((run) => !this.#mayBeLostWithTicket(run, groupId));
+      occurrence.isEnclosed = !span.includes(dueAt) && claims.some((claim) => claim.dueAt === dueAt);
+      const isFalse = occurrence.runs.some(
+        (run) => !mayBeEnclosed(run, occurrence) && !this.#mayBeLostWithTicket(run, groupId),
+      );
       check(!isFalse, "job report", () => `${machine.name} reports a miss of ${this.#describe(dueAt)}`);
     }
   }
@@ -126,12 +168,29 @@ export class ScheduleChecks {
   }
 
   onAlert(span: Span): void {
-    for (const dueAt of this.#dueTimesIn(span)) this.#at(dueAt).isAlerted = true;
+    for (const dueAt of this.#readingsOf(span).flat()) this.#at(dueAt).isAlerted = true;
   }
 
   /** `tenure jobs` shows the schedule in this pod. Its first request may have come from the fastest clock. */
-  onListed({ groupId }: NodeProcess): void {
-    if (groupId === this.#lease?.groupId) this.#owedAfter ??= this.#now + this.#env.swarm.wallErrorMs;
+  onListed({ groupId }: NodeProcess, cron: string | undefined): void {
+    const latestAt = this.#now + this.#env.swarm.wallErrorMs;
+    const isInForce = !this.#isChanging && cron === this.calendar.cron && latestAt < this.#changeDeadline;
+    if (isInForce && groupId === this.#lease?.groupId) this.#owedAfter ??= latestAt;
+  }
+
+  /** The first pod is about to follow another calendar. No pod may remain to run or report what is still open. */
+  onChanging(next: Calendar): void {
+    const earliestAt = this.#now - this.#env.swarm.wallErrorMs;
+    this.#endObligation();
+    this.#isChanging = true;
+    this.#changeDeadline = Math.min(this.#changeDeadline, this.calendar.next(this.#lastStarted), next.next(earliestAt));
+  }
+
+  /** Every pod follows this calendar. It is the former one if the rollout was undone. */
+  onChanged(calendar: Calendar): void {
+    this.calendar = calendar;
+    this.#isChanging = false;
+    this.#isStored = false;
   }
 
   onSuccessListed({ groupId }: NodeProcess, dueAt: number): void {
@@ -169,21 +228,22 @@ export class ScheduleChecks {
       this.#losses.push({ hadTickets, stoppedAt: Math.min(expiresAt, this.#now - this.#env.swarm.wallErrorMs) });
       // A group that is lost before its next write of the Lease takes a new schedule with it.
       if (!this.#isStored) this.#owedAfter = null;
+      if (!this.#isStored && this.variants.length > 1) this.#changeDeadline = 0;
     }
     if (!this.#lossesBefore.has(record.groupId)) this.#lossesBefore.set(record.groupId, this.#losses.length);
 
-    const isMarked = ({ name, schedule }: { name: string; schedule?: unknown }): boolean =>
-      name === this.name && schedule !== undefined;
-    this.#isStored ||= (record.jobs ?? record.jobsCopy?.jobs ?? []).some(isMarked);
+    const hasSchedule = ({ name, nextDue }: JobRecord): boolean =>
+      name === this.name && nextDue?.scheduleId === this.calendar.id;
+    this.#isStored ||= (record.jobs ?? record.jobsCopy?.jobs ?? []).some(hasSchedule);
   }
 
   /** Each occurrence up to this one has succeeded, has raised an alert, or has merged into a run of the schedule. */
   checkAccounted(lastAt: number): void {
     check(this.#owedAfter !== null, "job liveness", () => `no pod lists the schedule "${this.name}"`);
-    const spans = [...this.#owedBefore, [this.#owedAfter ?? lastAt, lastAt] as const];
+    const owed = [...this.#owedBefore, ...dueTimesOf(this.calendar, [(this.#owedAfter ?? lastAt) + 1, lastAt])];
     const scheduled = [...this.#occurrences].flatMap(([dueAt, { runs }]) => (this.#isOnSchedule(dueAt) ? runs : []));
 
-    for (const dueAt of spans.flatMap(([afterAt, untilAt]) => this.#dueTimesIn([afterAt + 1, untilAt]))) {
+    for (const dueAt of owed) {
       const { runs, isAlerted } = this.#at(dueAt);
       const hasSucceeded = runs.some(({ end }) => end?.outcome === "succeeded");
       const isMerged = (): boolean => runs.length === 0 && scheduled.some((run) => this.#absorbs(run, dueAt));
@@ -207,7 +267,7 @@ export class ScheduleChecks {
     // Only the process that has planned a run knows its maximum delay.
     if (delayMs > this.schedule.maxDelayMs && !run.hasRestarted) return `it is ${delayMs} ms late`;
     // A miss is reported before the Lease or the owner of a ticket has it, so a lost group can take it along.
-    return missedAfterLosses === run.losses ? "it was reported as missed" : null;
+    return missedAfterLosses === run.losses && !mayBeEnclosed(run, occurrence) ? "it was reported as missed" : null;
   }
 
   /**
@@ -246,10 +306,15 @@ export class ScheduleChecks {
 
   /** The records go with the Lease: the pause, and whatever was still to be run or reported. */
   #onLeaseDeleted(): void {
-    if (this.#owedAfter !== null) this.#owedBefore.push([this.#owedAfter, this.#lastListedSuccess]);
-    this.#owedAfter = null;
+    this.#endObligation();
     this.#isStored = false;
     this.#pausedIn = null;
+  }
+
+  #endObligation(): void {
+    if (this.#owedAfter !== null)
+      this.#owedBefore.push(...dueTimesOf(this.calendar, [this.#owedAfter + 1, this.#lastListedSuccess]));
+    this.#owedAfter = null;
   }
 
   #isFirstAttempt({ attemptsLeft }: PlannedRun): boolean {
@@ -257,14 +322,13 @@ export class ScheduleChecks {
   }
 
   #isOnSchedule(dueAt: number): boolean {
-    return this.schedule.calendar.next(dueAt - 1) === dueAt;
+    return isDue(this.schedule.calendar, dueAt);
   }
 
-  #dueTimesIn([firstAt, lastAt]: Span): readonly number[] {
-    const { next } = this.schedule.calendar;
-    const dueTimes: number[] = [];
-    for (let dueAt = next(firstAt - 1); dueAt <= lastAt; dueAt = next(dueAt)) dueTimes.push(dueAt);
-    return dueTimes;
+  /** A report does not name its calendar, so it can mean the due times of any variant that has both of its ends. */
+  #readingsOf(span: Span): readonly (readonly number[])[] {
+    const candidates = this.variants.filter((calendar) => span.every((dueAt) => isDue(calendar, dueAt)));
+    return (candidates.length > 0 ? candidates : [this.schedule.calendar]).map((each) => dueTimesOf(each, span));
   }
 
   #at(dueAt: number): Occurrence {

@@ -1,6 +1,7 @@
 /**
- * Every pod follows two schedules (J16) under its own skewed and stepped wall clock: a mailing with one attempt, and a
- * report with several. An operator steers both, and faults aim at their due times. schedule-checks.ts has the verdicts.
+ * Every pod follows three schedules (J16) under its own skewed and stepped wall clock. An operator steers a mailing with
+ * one attempt and a report with several, and rolls out other times for a digest. Faults aim at the due times.
+ * schedule-checks.ts has the verdicts.
  */
 import { SCHEDULE_MAX_DELAY_MS } from "../../../src/base/limits.ts";
 import { REPORTED_OUTCOMES } from "../../../src/features/jobs/api.ts";
@@ -12,6 +13,7 @@ import type { Machine } from "../engine/machine.ts";
 import type { Prng } from "../engine/prng.ts";
 import type { World } from "../engine/world.ts";
 import { JobCommands } from "../faults/job-commands.ts";
+import { ScheduleChanges } from "../faults/schedule-changes.ts";
 import { describeNodes, waitUntil } from "../invariants/liveness.ts";
 import { isServed, recoveryMs, responseMs } from "../invariants/lock-service.ts";
 import { ScheduleChecks } from "../invariants/schedule-checks.ts";
@@ -24,6 +26,13 @@ const JOBS = [
   { name: "mailing", attempts: 1, phase: 0 },
   { name: "report", attempts: 2, phase: 0.5 },
 ] as const;
+/** The calendars of the digest, in periods. The last one shares some due times with each of the others. */
+const DIGEST_VARIANTS = [
+  { periods: 2, offset: 0 },
+  { periods: 2, offset: 1 },
+  { periods: 3, offset: 0 },
+] as const;
+const DAY_MS = 86_400_000;
 const DUE_OFFSET_MS = 250;
 const PERIOD_PACES = 3;
 /** A caller waits for one second after a run, and the wall clocks differ by up to two. */
@@ -48,13 +57,15 @@ export function withDueTimeFaults(swarm: Swarm, prng: Prng): Swarm {
 
 export function calendarEvery(periodMs: number, id = periodMs, offsetMs = 0): Calendar {
   const next = (afterMs: number): number => (Math.floor((afterMs - offsetMs) / periodMs) + 1) * periodMs + offsetMs;
-  return { id, cron: `every ${periodMs} ms`, timeZone: "UTC", next };
+  return { id, cron: `every ${periodMs} ms${offsetMs === 0 ? "" : ` from ${offsetMs}`}`, timeZone: "UTC", next };
 }
 
 export class FollowedSchedule {
   readonly #world: World;
   readonly #periodMs: number;
   readonly #jobs: readonly ScheduleChecks[];
+  readonly #digest: ScheduleChecks;
+  readonly #changes: ScheduleChanges;
   readonly #operators: readonly JobCommands[];
   readonly #scraper: JobScraper;
   #clients: readonly ScheduleClient[] = [];
@@ -70,16 +81,30 @@ export class FollowedSchedule {
       return new ScheduleChecks(env, name, { calendar, attempts, maxDelayMs });
     });
     this.#operators = this.#jobs.map((job) => new JobCommands(env, job, periodMs));
-    this.#scraper = new JobScraper(env, this.#jobs);
+
+    const variants = DIGEST_VARIANTS.map(({ periods, offset }, id) =>
+      calendarEvery(periods * periodMs, id, offset * periodMs + DUE_OFFSET_MS),
+    );
+    const schedule = {
+      calendar: calendarEvery(periodMs, periodMs, DUE_OFFSET_MS),
+      attempts: env.prng.pick([1, 1, 2]),
+      maxDelayMs: env.prng.pick([0.75 * periodMs, SCHEDULE_MAX_DELAY_MS]),
+    };
+    const job = new ScheduleChecks(env, "digest", schedule, variants);
+    const follow = (machine: Machine, calendar: Calendar): ScheduleClient => this.#follow(job, machine, calendar);
+    this.#digest = job;
+    this.#changes = new ScheduleChanges(world, { job, periodMs, follow });
+    this.#scraper = new JobScraper(env, [...this.#jobs, job]);
   }
 
   start(): void {
     const { env, machines } = this.#world;
     env.scheduleWatcher = {
       onNodeEvent: (sidecar, event) => this.#scraper.onNodeEvent(sidecar, event),
-      onGroupLease: (record) => this.#jobs.forEach((job) => job.onGroupLease(record)),
+      onGroupLease: (record) => [...this.#jobs, this.#digest].forEach((job) => job.onGroupLease(record)),
     };
     this.#clients = this.#jobs.flatMap((job) => machines.map((machine) => this.#follow(job, machine)));
+    this.#changes.start();
     this.#scraper.start(this.#periodMs / SCRAPES_PER_PERIOD);
     for (const operator of this.#operators) operator.start();
     for (const job of this.#jobs) this.#announceDueTimes(job, START_MS + this.#periodMs);
@@ -100,6 +125,8 @@ export class FollowedSchedule {
     const grantMs = 2 * (served.length + 1) * responseMs(world);
     world.runUntil(stableAt + 3 * periodMs + grantMs - START_MS);
     for (const client of this.#clients) client.stop();
+    this.#changes.checkListed(served);
+    this.#changes.stop();
     this.#scraper.stop();
     delete world.env.scheduleWatcher;
 
@@ -113,9 +140,17 @@ export class FollowedSchedule {
       }
       job.checkAccounted(first);
     }
+    if (served.length > 0) this.#digest.checkAccounted(stableAt);
   }
 
-  #follow(job: ScheduleChecks, machine: Machine): ScheduleClient {
+  /** Removes a pod, so call it last. */
+  checkUndoneRollout(): void {
+    const now = START_MS + this.#world.scheduler.nowMs;
+    const weekly = (days: number): Calendar => calendarEvery(7 * DAY_MS, days * DAY_MS, Math.ceil(now) + days * DAY_MS);
+    this.#changes.checkUndoneRollout(weekly(6), weekly(5));
+  }
+
+  #follow(job: ScheduleChecks, machine: Machine, calendar = job.calendar): ScheduleClient {
     const { env } = this.#world;
     const work = () => {
       if (!env.isFaultPhase) return { workMs: 1, outcome: "succeeded" } as const;
@@ -125,7 +160,7 @@ export class FollowedSchedule {
     let onEnd: ReturnType<ScheduleChecks["onStart"]> | null = null;
     return new ScheduleClient(machine, env, {
       name: job.name,
-      schedule: job.schedule,
+      schedule: { ...job.schedule, calendar },
       work,
       onStart: (run, groupId, hasRestarted) => {
         onEnd = job.onStart(machine, run, groupId, hasRestarted);
