@@ -85,7 +85,9 @@ export function withOwedMiss(sent: JobOperation, current: JobRecord | undefined,
   const { firstAt, lastAt } = update.missed;
   const { scheduleId, at: owedAt } = current.nextDue;
 
-  const isMerged = isRunning(current.state) || excusedUntil(current) >= owedAt;
+  // A lost group's run has crashed, so it excuses nothing.
+  const isAlive = isRunning(current.state) && current.startedAt > (current.doubtUntil ?? -1);
+  const isMerged = isAlive || excusedUntil(current) >= owedAt;
   const isPartlyOwed = scheduleId === update.nextDue?.scheduleId && firstAt < owedAt && owedAt <= lastAt && !isMerged;
   if (!isPartlyOwed || hasNewMiss(current, update, wallMs)) return sent;
   return { ...sent, record: { ...sent.record, missed: { ...update.missed, firstAt: owedAt } } };
