@@ -13,6 +13,7 @@ import {
   ROOT,
   seriesIn,
 } from "./support/monitoring.ts";
+import { ALERT_GAUGES } from "../simulation/workloads/job-gauges.ts";
 import { nodeSample } from "../support/node-sample.ts";
 import { watchOptions } from "../support/watch-options.ts";
 import { createAllMetrics } from "../support/all-metrics.ts";
@@ -139,6 +140,11 @@ describe("queries", () => {
       "pod:tenure_application_failure_streak:crash_looping",
       "TenureNoHolder",
     ]);
+  });
+
+  it("of TenureJobFailed read the gauges by which the simulation judges", () => {
+    const queries = alerts.filter(({ alert }) => alert === "TenureJobFailed");
+    expect(queries.flatMap(({ expr }) => seriesIn(expr))).toEqual(ALERT_GAUGES);
   });
 
   it("use every recorded series", () => {
