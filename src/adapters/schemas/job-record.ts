@@ -7,7 +7,13 @@
 import * as v from "valibot";
 import { MAX_JOB_OCCURRENCES, MAX_SCHEDULE_TEXT } from "../../base/limits.ts";
 import { isLockName } from "../../base/lock-name.ts";
-import { type JobRecord, type NextDue, RUN_STATES, type RunState } from "../../core/job-records/table.ts";
+import {
+  type JobRecord,
+  type NextDue,
+  RUN_STATES,
+  type RunState,
+  type ScheduleMemory,
+} from "../../core/job-records/table.ts";
 import { count, isCount, list, nameSchema, type Schema } from "./values.ts";
 
 const LETTERS: Readonly<Record<RunState, string>> = {
@@ -37,8 +43,8 @@ function tuple<const Items extends v.TupleItems, Value>(
 
 export const nextDue = tuple([count, jobTime], ([scheduleId, at]): NextDue => ({ scheduleId, at }));
 
-export function encodeNextDue(due: NextDue | undefined): unknown {
-  return due && [due.scheduleId, due.at];
+export function encodeNextDue({ scheduleId, at }: NextDue): [scheduleId: number, at: number] {
+  return [scheduleId, at];
 }
 
 const storedFields = v.object({
@@ -74,54 +80,52 @@ const storedFields = v.object({
   failedDue: v.exactOptional(jobTime),
 });
 
-const FIELD_NAMES = v.keyof(storedFields).options;
+type StoredRecord = Partial<v.InferInput<typeof storedFields>>;
 
 /** Validates a stored or received record, and decodes it. */
 export const jobRecord: Schema<JobRecord> = v.pipe(
   storedFields,
-  v.transform(({ occurrences, states = "", schedule, terms, ...rest }) => ({
-    ...rest,
-    occurrences: occurrences.map(([dueAt, run], at) => ({ dueAt, run, state: STATES.get(states[at]) ?? "unknown" })),
-    ...(schedule && { nextDue: schedule }),
-    ...(terms && { definition: terms }),
-  })),
+  v.transform(({ occurrences, states = "", schedule, terms, ...rest }) => {
+    const decoded = occurrences.map(([dueAt, run], at) => ({ dueAt, run, state: STATES.get(states[at]) ?? "unknown" }));
+    return Object.assign(
+      rest,
+      { occurrences: decoded },
+      schedule && { nextDue: schedule },
+      terms && { definition: terms },
+    );
+  }),
 );
 
-type StoredFields = Readonly<Record<keyof typeof storedFields.entries, unknown>>;
+/** The inverse of `jobRecord`. A snapshot has thousands of records, and these assignments are faster than a loop. */
+export function encodeJobRecord(record: JobRecord): object {
+  const { name, run, pod, startedAt, keepUntil, occurrences, period } = record;
+  const stored: StoredRecord = { name, run, pod, startedAt, keepUntil };
+  if (record.earlierKeepUntil !== undefined) stored.earlierKeepUntil = record.earlierKeepUntil;
+  stored.dueAt = record.dueAt;
+  stored.occurrences = occurrences.map((each) => [each.dueAt, each.run]);
+  stored.floor = record.floor;
 
-/** The inverse of `jobRecord`. */
-export function encodeJobRecord(record: JobRecord): Partial<StoredFields> {
-  const { occurrences, period, missed, definition, pause, request, succeeded } = record;
-  const hasStates = occurrences.some(({ state }) => state !== "unknown");
-  const fields: StoredFields = {
-    name: record.name,
-    run: record.run,
-    pod: record.pod,
-    startedAt: record.startedAt,
-    keepUntil: record.keepUntil,
-    earlierKeepUntil: record.earlierKeepUntil,
-    dueAt: record.dueAt,
-    occurrences: occurrences.map(({ dueAt, run }) => [dueAt, run]),
-    floor: record.floor,
-    state: record.state,
-    durationMs: record.durationMs,
-    states: hasStates ? occurrences.map(({ state }) => LETTERS[state]).join("") : undefined,
-    keepMs: record.keepMs,
-    period: period && [period.lengthMs, period.dueAt],
-    replacedRun: record.replacedRun,
-    attemptsLeft: record.attemptsLeft,
-    schedule: encodeNextDue(record.nextDue),
-    missed: missed && [missed.firstAt, missed.lastAt, missed.foundAt],
-    doubtUntil: record.doubtUntil,
-    since: record.since,
-    terms: definition && [definition.cron, definition.timeZone, definition.attempts],
-    pause: pause && [pause.changedAt, pause.isPaused],
-    request: request && [request.dueAt, request.afterRun, request.until, request.isForced],
-    succeeded: succeeded && [succeeded.dueAt, succeeded.endedAt],
-    failedDue: record.failedDue,
-  };
+  if (record.state !== undefined) stored.state = record.state;
+  if (record.durationMs !== undefined) stored.durationMs = record.durationMs;
+  if (occurrences.some(({ state }) => state !== "unknown"))
+    stored.states = occurrences.reduce((letters, { state }) => letters + LETTERS[state], "");
+  if (record.keepMs !== undefined) stored.keepMs = record.keepMs;
+  if (period) stored.period = [period.lengthMs, period.dueAt];
+  if (record.replacedRun !== undefined) stored.replacedRun = record.replacedRun;
+  if (record.attemptsLeft !== undefined) stored.attemptsLeft = record.attemptsLeft;
+  return withEncodedMemory(stored, record);
+}
 
-  const stored: Record<string, unknown> = {};
-  for (const field of FIELD_NAMES) if (fields[field] !== undefined) stored[field] = fields[field];
+function withEncodedMemory(stored: StoredRecord, memory: ScheduleMemory): StoredRecord {
+  const { missed, doubtUntil, since, definition, pause, request, succeeded, failedDue } = memory;
+  if (memory.nextDue) stored.schedule = encodeNextDue(memory.nextDue);
+  if (missed) stored.missed = [missed.firstAt, missed.lastAt, missed.foundAt];
+  if (doubtUntil !== undefined) stored.doubtUntil = doubtUntil;
+  if (since !== undefined) stored.since = since;
+  if (definition) stored.terms = [definition.cron, definition.timeZone, definition.attempts];
+  if (pause) stored.pause = [pause.changedAt, pause.isPaused];
+  if (request) stored.request = [request.dueAt, request.afterRun, request.until, request.isForced];
+  if (succeeded) stored.succeeded = [succeeded.dueAt, succeeded.endedAt];
+  if (failedDue !== undefined) stored.failedDue = failedDue;
   return stored;
 }
