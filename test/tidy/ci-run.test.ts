@@ -19,7 +19,7 @@ const INSTALLED = 'command() { :; }; for tool in go python3 mvn javac; do eval "
 const CLUSTER = '#!/bin/sh\n[ "$1" = try ] || exit 0\nshift 2\nIN_CLUSTER=true exec "$@"\n';
 const SCRIPTS = {
   test: "vitest run --no-cache",
-  tools: "true",
+  tools: "echo >>tools",
   build: "true",
   verify: "test ! -e failing-seed && true",
 };
@@ -97,6 +97,22 @@ describe.skipIf(process.platform !== "linux")(".ci/run (needs Linux)", () => {
     expectRan(["nodes"]);
     expect(readdirSync(join(project, ".cache", "full-run"))).toEqual([]);
   });
+
+  it.for([
+    [[], false],
+    [["changed", "main"], false],
+    [["nodes"], false],
+    [["ecosystem"], true],
+    [["full"], true],
+  ] as const)(
+    "decides for the arguments %j that installing the ecosystem's programs is %s",
+    async ([args, isInstalled]) => {
+      write("installed.sh", `${INSTALLED}; git() { :; }`);
+      write("package.json", JSON.stringify({ scripts: { ...SCRIPTS, build: "false" } }));
+      await expectEnd(args, "0 passed, 1 failed");
+      expect(readFileSync(join(project, "tools"), "utf8").includes("--ecosystem")).toBe(isInstalled);
+    },
+  );
 
   it("fails the gate if one Vitest process is killed", async () => {
     writeStub("fence", KILL);

@@ -69,6 +69,10 @@ describe("the run for a change", () => {
     expect([...testsFor(["README.md", "test/bank/gate.test.ts", "test/unit/deleted.test.ts"])]).toEqual([]);
   });
 
+  it("leaves the ecosystem to the full run", () => {
+    expect([...testsFor(["test/ecosystem/arm64.test.ts", "test/ecosystem/support/emulate.sh"])]).toEqual([]);
+  });
+
   it("covers committed, uncommitted, untracked and renamed files", async () => {
     const directory = await createTemporaryDirectory();
     onTestFinished(() => directory.remove());
