@@ -1,22 +1,27 @@
 /** The Lease's copy of other schedulers' runs, from which the retry of a Kubernetes Job learns of a lost one (J19). */
 import { describe, expect, it } from "vitest";
+import { storedRecord } from "../simulation/engine/ports/stored-record.ts";
 import { type CallOptions, JobPods } from "./support/job-pods.ts";
 
 const IN_JOB = { jobName: "mailing-1" };
 const ENDLESS_MS = 3_600_000;
 
-/** Starts a run in the only pod, and loses that pod's node soon afterward. Returns the call for the retry's pod. */
-async function retryAfterNodeLoss(first: CallOptions): Promise<(options?: CallOptions) => Promise<string | null>> {
+type Retry = (options?: CallOptions, occurrence?: number) => Promise<string | null>;
+
+/** Starts consecutive occurrences in the only pod, and loses that pod's node soon afterward. */
+async function retryAfterNodeLoss(...runs: readonly CallOptions[]): Promise<Retry> {
   const pods = await JobPods.start(1, IN_JOB);
   const { world } = pods;
-  const dueAt = pods.now();
-  expect(await pods.run(0, { dueAt, ...first })).toBe("started");
+  world.groupLease.stored = storedRecord;
+  const firstAt = pods.now() - 60_000;
+  const dueAt = (occurrence: number): number => firstAt + 1_000 * occurrence;
+  for (const [index, run] of runs.entries()) expect(await pods.run(0, { dueAt: dueAt(index), ...run })).toBe("started");
   await world.run(1_200);
 
   await world.kill(0, "lost");
   await world.add(1, IN_JOB);
   await world.until("a new group", () => world.holders().length > 0, 600_000);
-  return (options) => pods.run(1, { dueAt, ...options });
+  return (options, occurrence = 0) => pods.run(1, { dueAt: dueAt(occurrence), ...options });
 }
 
 /** Counts the writes of the Lease while the first pod makes 50 runs in 10 s. */
@@ -43,6 +48,13 @@ describe("the retry of a Job whose only pod was lost with its node", () => {
   it("does not repeat a run that had succeeded", async () => {
     const retry = await retryAfterNodeLoss({ outcome: "succeeded" });
     expect(await retry({ retryFailed: true })).toBe("already-ran");
+  });
+
+  it("continues a backfill with the dates that have not succeeded", async () => {
+    const retry = await retryAfterNodeLoss({ outcome: "succeeded" }, { outcome: "failed" }, { workMs: ENDLESS_MS });
+    const results = [];
+    for (const occurrence of [0, 1, 2, -1]) results.push(await retry({ retryFailed: true }, occurrence));
+    expect(results).toEqual(["already-ran", "started", "started", "started"]);
   });
 });
 

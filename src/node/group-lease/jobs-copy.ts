@@ -6,7 +6,7 @@ import { isRunning, type JobRecord, JobTable } from "../../core/job-records/tabl
 import type { Effects } from "../../core/raft/effect.ts";
 import type { GroupRecord } from "../../ports/group-lease.ts";
 
-/** Other schedulers' runs must not displace the schedules. */
+/** Every renewal carries the copy, and a group can have thousands of such records. */
 const MAX_OTHER_RUNS = 16;
 
 /**
