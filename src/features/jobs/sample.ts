@@ -11,7 +11,7 @@ import type { Calendar } from "./schedule/plan.ts";
 /** A job that has been overdue for this long has probably been removed. */
 const REMOVED_MS = 86_400_000;
 
-/** Evaluates the definition in a record. Returns undefined if that is impossible, and null if it is not possible yet. */
+/** Evaluates the definition in a record. Returns undefined if it cannot, and null if it cannot yet. */
 export type CalendarLookup = (record: JobRecord) => Calendar | undefined | null;
 
 /** @param calendarIn null if this pod cannot judge whether a run is overdue */

@@ -97,7 +97,7 @@ export class ScheduleChecks {
   #lastListedSuccess = 0;
   #lastStarted = 0;
   #isChanging = false;
-  /** A change that the group has not recorded by this time spans a due time. Nothing is then owed until a run starts. */
+  /** A change that the group has not recorded by this time spans a due time. Nothing is then owed until a run. */
   #changeDeadline = Infinity;
 
   constructor(env: Environment, name: string, schedule: Schedule, variants = [schedule.calendar]) {

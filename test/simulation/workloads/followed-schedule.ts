@@ -1,6 +1,6 @@
 /**
- * Every pod follows three schedules (J16) under its own skewed and stepped wall clock. An operator steers a mailing with
- * one attempt and a report with several, and rolls out other times for a digest. Faults aim at the due times.
+ * Every pod follows three schedules (J16) under its own skewed and stepped wall clock. An operator steers a mailing
+ * with one attempt and a report with several, and rolls out other times for a digest. Faults aim at the due times.
  * schedule-checks.ts has the verdicts.
  */
 import { SCHEDULE_MAX_DELAY_MS } from "../../../src/base/limits.ts";

@@ -1,4 +1,4 @@
-/** The shipped job metrics of every sidecar process. It stands in for prom-client, which can only be read asynchronously. */
+/** The shipped job metrics of every sidecar. It stands in for prom-client, which can only be read asynchronously. */
 import type { MetricFactory } from "../../../src/adapters/ops/metric-factory.ts";
 import { jobMetrics } from "../../../src/features/jobs/metrics.ts";
 import type { NodeEvent } from "../../../src/ports/observer.ts";
