@@ -33,7 +33,9 @@ export class JobGauges {
   }
 
   #targetOf(sidecar: NodeProcess): Target {
-    return this.#targets.getOrInsertComputed(sidecar, createTarget);
+    const target = this.#targets.get(sidecar) ?? createTarget(sidecar);
+    this.#targets.set(sidecar, target);
+    return target;
   }
 }
 
