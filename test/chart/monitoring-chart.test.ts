@@ -15,7 +15,8 @@ import {
   type Rule,
   rulesOf,
 } from "./support/monitoring.ts";
-import { at, type KubeObject, needs, renderError, render, ROOT } from "../support/chart/helm.ts";
+import { at, type KubeObject, needs, renderError, render } from "../support/chart/helm.ts";
+import { recipe } from "../support/chart/recipes.ts";
 
 const ENDPOINT = ["spec", "podMetricsEndpoints", 0] as const;
 const ALL_OFF = { podMonitor: {}, serviceMonitor: {}, prometheusRule: {}, dashboard: {} };
@@ -221,9 +222,8 @@ describe("monitoring in the chart", () => {
     }
   });
 
-  it("accepts the values in the monitoring guide", () => {
-    const guide = readFileSync(join(ROOT, "docs", "operations", "monitoring.md"), "utf8");
-    const values: unknown = parse(/(?<=^```yaml\n)monitoring:[^]*?(?=^```)/mu.exec(guide)?.[0] ?? "");
+  it("accepts the values of the production checklist", () => {
+    const values: unknown = parse(recipe("monitoring", "docs/operations/production.md"));
     const kinds = render({ values }).objects.map(({ kind }) => kind);
     expect(kinds).toEqual(expect.arrayContaining(["PodMonitor", "PrometheusRule", "ConfigMap"]));
   });

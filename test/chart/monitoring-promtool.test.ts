@@ -229,11 +229,11 @@ describe("the documented alerts for witnesses", () => {
   };
 
   it.for([
-    { available: 1, expected: ['{deployment="app-witness"}'] },
+    { available: 1, expected: ['{deployment="shop-tenure-witness"}'] },
     { available: 2, expected: [] },
   ])("reports whether a witness is missing if $available of 2 are available", ({ available, expected }, context) => {
     context.skip(skipReason !== null, skipReason ?? undefined);
-    const labels = '{namespace="shop",deployment="app-witness"}';
+    const labels = '{namespace="shop",deployment="shop-tenure-witness"}';
     const series = {
       [`kube_deployment_status_replicas_available${labels}`]: available,
       [`kube_deployment_spec_replicas${labels}`]: 2,
@@ -263,11 +263,11 @@ describe("the documented alerts for witnesses", () => {
         series[`kube_pod_info{${labels}}`] = 1;
         return labels;
       });
-    place("app-witness", witnesses);
-    for (const [index, labels] of place("app", pods).entries()) {
-      series[`tenure_raft_role{${labels},group="app",role="follower"}`] = Number(index < 3);
-      series[`tenure_raft_role{${labels},group="app",role="learner"}`] = Number(index >= 3);
-      series[`tenure_members{${labels},group="app",kind="voter"}`] = voters;
+    place("shop-tenure-witness", witnesses);
+    for (const [index, labels] of place("shop-worker", pods).entries()) {
+      series[`tenure_raft_role{${labels},group="shop-tenure",role="follower"}`] = Number(index < 3);
+      series[`tenure_raft_role{${labels},group="shop-tenure",role="learner"}`] = Number(index >= 3);
+      series[`tenure_members{${labels},group="shop-tenure",kind="voter"}`] = voters;
     }
     const { status, output } = check("shared-node", series, node === null ? [] : [`{node="${node}"}`]);
     expect(status, output).toBe(0);
@@ -284,11 +284,11 @@ describe("the documented alerts for witnesses", () => {
     const clusters = [["us", "a", "a", 2] as const, ...(kube ? [["eu", "b", "c", 5] as const] : [])];
     for (const [cluster, podNode, witnessNode, voters] of clusters) {
       const labels = (isLabeled: boolean): string => `${isLabeled ? `cluster="${cluster}",` : ""}namespace="shop"`;
-      const pod = `pod="app-0",node="${podNode}"`;
-      series[`kube_pod_info{${labels(kube)},pod="app-witness-0",node="${witnessNode}"}`] = 1;
+      const pod = `pod="shop-worker-0",node="${podNode}"`;
+      series[`kube_pod_info{${labels(kube)},pod="shop-tenure-witness-0",node="${witnessNode}"}`] = 1;
       series[`kube_pod_info{${labels(kube)},${pod}}`] = 1;
-      series[`tenure_raft_role{${labels(sidecar)},${pod},group="app",role="leader"}`] = 1;
-      series[`tenure_members{${labels(sidecar)},${pod},group="app",kind="voter"}`] = voters;
+      series[`tenure_raft_role{${labels(sidecar)},${pod},group="shop-tenure",role="leader"}`] = 1;
+      series[`tenure_members{${labels(sidecar)},${pod},group="shop-tenure",kind="voter"}`] = voters;
     }
     const { status, output } = check("shared-node", series, [kube ? '{cluster="us",node="a"}' : '{node="a"}']);
     expect(status, output).toBe(0);
@@ -304,7 +304,7 @@ describe("the guide's rule for a job that has not started", () => {
   const NIGHTS = [2, 26, 50, 74];
 
   const seriesOf = ([pod, fromHour, untilHour, starts]: Life, name = "report"): object => ({
-    series: `tenure_job_last_start_timestamp_seconds{namespace="default",group="app",pod="${pod}",name="${name}"}`,
+    series: `tenure_job_last_start_timestamp_seconds{namespace="default",group="shop-tenure",pod="${pod}",name="${name}"}`,
     values: Array.from({ length: (END_HOUR * HOUR_S) / STEP_S + 1 }, (_, step) => {
       const hour = (step * STEP_S) / HOUR_S;
       const start = starts.findLast((each) => each <= hour);
