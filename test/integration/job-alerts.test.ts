@@ -53,9 +53,10 @@ class Watched {
     for (const pod of world.ordinals()) await pods.replace(pod);
   }
 
-  async rerun(afterMs: number): Promise<void> {
+  /** Starts an extra run if the time is null. */
+  async rerun(afterMs: number | null): Promise<void> {
     const { scheduled } = this;
-    const due = new Date(scheduled.dueAt + afterMs).toISOString();
+    const due = afterMs === null ? null : new Date(scheduled.dueAt + afterMs).toISOString();
     const count = scheduled.starts.length;
     const options = { due, force: false, isAbandoned: () => false, calendarOf: () => DAILY };
     const command = scheduled.jobs(0).steering.run("report", options);
@@ -87,6 +88,15 @@ describe.for(["failed", "missed"] as const)("the alert of a night that has %s", 
     await watched.rollOut();
     expect(await watched.alertsAt(DAY_MS + 59 * MINUTE_MS)).toEqual(firing);
     expect(await watched.alertsAt(DAY_MS + 61 * MINUTE_MS)).toEqual([]);
+  });
+
+  it("ends with a successful extra run", async () => {
+    const results = outcome === "failed" ? [FAILS] : [];
+    const watched = await Watched.start(2, { maxDelayMs: MINUTE_MS, work: () => results.pop() ?? SUCCEEDS });
+    expect(await watched.alertsAt(outcome === "failed" ? 0 : 2 * MINUTE_MS)).toEqual(firing);
+
+    await watched.rerun(null);
+    expect(watched.alerts()).toEqual([]);
   });
 
   it("ends with a rerun, also in a pod that no longer leads", async () => {

@@ -4,6 +4,7 @@ import { hasNextDue } from "../../core/job-records/next-due.ts";
 import { isBlank, type JobRecord } from "../../core/job-records/table.ts";
 import type { JobFailure } from "./api.ts";
 import type { Calendar } from "./schedule/plan.ts";
+import { isWholeMinute } from "./schedule/due.ts";
 import { failureOf, statusOf } from "./status.ts";
 
 /** Long enough for a notification, and for a flaky job to raise one alert instead of many. */
@@ -19,7 +20,7 @@ function overtakenFailureOf(record: JobRecord, now: number): JobFailure | null {
   const successes = occurrences.filter(({ state }) => state === "succeeded");
   const isOpen = (dueAt: number, endedAt: number): boolean => {
     const next = successes.find((each) => each.dueAt > dueAt);
-    if (next === undefined) return false;
+    if (next === undefined || isFollowedByExtraRun(record, dueAt)) return false;
     // Only the last run has its end in the record. A backfill must not bring back the alert of an older date.
     const isLatest = next.run === record.run && next === successes.at(-1);
     const succeededAt = isLatest ? record.startedAt + (record.durationMs ?? 0) : next.dueAt;
@@ -36,9 +37,16 @@ function overtakenFailureOf(record: JobRecord, now: number): JobFailure | null {
   return null;
 }
 
-/** Whether these occurrences have succeeded, or an operator has deleted the record. No rerun repairs a null. */
+/** Whether an operator has made up for these occurrences, or has deleted the record. No rerun repairs a null. */
 export function isRepaired(record: JobRecord, dueTimes: readonly number[] | null): boolean {
-  return isBlank(record) || dueTimes?.every((dueAt) => hasSucceeded(record, dueAt)) === true;
+  const isMadeUp = (dueAt: number): boolean => hasSucceeded(record, dueAt) || isFollowedByExtraRun(record, dueAt);
+  return isBlank(record) || dueTimes?.every(isMadeUp) === true;
+}
+
+/** For a job that ignores its date, a successful extra run is the rerun. */
+function isFollowedByExtraRun(record: JobRecord, dueAt: number): boolean {
+  const requestedAt = record.request?.dueAt ?? -1;
+  return requestedAt > dueAt && !isWholeMinute(requestedAt) && hasSucceeded(record, requestedAt);
 }
 
 function hasSucceeded(record: JobRecord, dueAt: number): boolean {
