@@ -10,7 +10,7 @@ import { featuresOf } from "../simulation/engine/features.ts";
 import { FeatureWorld, type NodeWorld, type PodOptions } from "../simulation/engine/node-world.ts";
 import { IMMEDIATE, RESPONSE_LOST, UNREACHABLE } from "../simulation/engine/ports/memory-group-lease.ts";
 import { runRaiseTokens, YEAR_SECONDS } from "../simulation/faults/token-raises.ts";
-import { startWorkers, withDefaults } from "./support/kubelet.ts";
+import { evict, startWorkers, withDefaults } from "./support/kubelet.ts";
 import { setPromoted } from "./support/promotion.ts";
 import { afterFirstRun, ENDLESS } from "./support/scheduled.ts";
 import { loseAllBut, setApi, settled } from "./support/tickets.ts";
@@ -229,6 +229,21 @@ describe("a request in the Lease", () => {
       return releases(world) > 0;
     });
     const { groupId } = recordOf(world);
+    await world.until("the group has ended", () => recordOf(world).isReleased || recordOf(world).groupId !== groupId);
+    expect(world.clock.nowMs).toBeGreaterThanOrEqual(deadlineMs);
+  });
+
+  it("is released only after the deadline of a leader that was evicted without confirming its stop", async () => {
+    const world = await working(2, 0, withDefaults(15_000));
+    await world.run(40_000, 100);
+    const [leader, successor] = [world.leader(), world.follower()];
+    const deadlineMs = world.clock.nowMs + new NodeApplication(world.node(leader)).leader().remainingMs;
+    const { groupId } = recordOf(world);
+    evict(world, leader);
+    await world.until("the successor is the only voter", () => world.core(successor)?.isSoleVoter === true);
+
+    void begin(world, successor, foreignToken(world));
+    world.after(100, () => world.node(successor).groupLease.requestRead());
     await world.until("the group has ended", () => recordOf(world).isReleased || recordOf(world).groupId !== groupId);
     expect(world.clock.nowMs).toBeGreaterThanOrEqual(deadlineMs);
   });
