@@ -41,8 +41,7 @@ export async function raiseTokens(options: RaiseOptions): Promise<RaiseResult> {
   for (let waitedMs = 0; waitedMs < WRITE_TIMEOUT_MS; waitedMs += POLL_INTERVAL_MS) {
     const view = await cluster();
     // After an ordinary failover, a former holder's error names a token of this group.
-    if (hasReached(view, token))
-      return { kind: "unchanged", message: `nothing was changed: the group's tokens have already reached ${token}` };
+    if (hasReached(view, token)) return { kind: "unchanged", message: describeReached(view, token) };
     const warning = describeImplausible(options);
     if (warning !== null) return { kind: "unconfirmed", message: warning };
 
@@ -62,6 +61,15 @@ export async function raiseTokens(options: RaiseOptions): Promise<RaiseResult> {
 
 function hasReached({ tokenBase, lastIndex }: ClusterResponse, token: number): boolean {
   return tokenBase !== null && tokenBase + lastIndex >= token;
+}
+
+/** Shows both numbers, so that a dropped digit stands out. */
+function describeReached({ tokenBase, lastIndex }: ClusterResponse, token: number): string {
+  const latest = (tokenBase ?? 0) + lastIndex;
+  return [
+    `nothing was changed: the group's tokens have already reached ${token}, and are now at about ${latest}.`,
+    "If the fence still rejects the current holder, compare your number with the one in its latest error",
+  ].join("\n");
 }
 
 /** Returns null if the token is plausible, or if its year has been confirmed. */

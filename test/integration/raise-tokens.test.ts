@@ -162,6 +162,13 @@ describe("raise-tokens writes nothing", () => {
     expect(await expectNoWrite(world, 0, token)).toMatchObject({ kind: "unchanged" });
   });
 
+  it("for a token that lacks a digit, and shows the group's own beside it", async () => {
+    const world = await working(1);
+    const token = present(world.status(0).token, "the pod leads");
+    const { message } = await expectNoWrite(world, 0, Math.floor(token / 10));
+    expect(Number(/now at about (\d+)/u.exec(message)?.[1])).toBeGreaterThanOrEqual(token);
+  });
+
   it("in a partitioned member whose log lacks that token", async () => {
     const world = await working(3);
     world.isolate(2);
