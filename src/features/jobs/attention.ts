@@ -5,36 +5,60 @@ import { isBlank, type JobRecord } from "../../core/job-records/table.ts";
 import type { JobFailure } from "./api.ts";
 import type { Calendar } from "./schedule/plan.ts";
 import { isWholeMinute } from "./schedule/due.ts";
-import { failureOf, statusOf } from "./status.ts";
+import { failureOf, missesOf, statusOf } from "./status.ts";
 
 /** Long enough for a notification, and for a flaky job to raise one alert instead of many. */
 export const ATTENTION_MS = 3_600_000;
 
-export function attentionOf(record: JobRecord, now: number): JobFailure | null {
-  return failureOf(record, now) ?? overtakenFailureOf(record, now);
+/** Evaluates the definition in a record. Returns undefined if it cannot, and null if it cannot yet. */
+export type CalendarLookup = (record: JobRecord) => Calendar | undefined | null;
+
+export function attentionOf(record: JobRecord, now: number, calendarIn?: CalendarLookup): JobFailure | null {
+  return failureOf(record, now) ?? overtakenFailureOf(record, now, calendarIn);
 }
 
 /** A failure or a miss outlasts the next success by an hour, unless it is repeated or leaves the history. */
-function overtakenFailureOf(record: JobRecord, now: number): JobFailure | null {
-  const { occurrences, floor } = record;
-  const successes = occurrences.filter(({ state }) => state === "succeeded");
-  const isOpen = (dueAt: number, endedAt: number): boolean => {
-    const next = successes.find((each) => each.dueAt > dueAt);
-    if (next === undefined || isFollowedByExtraRun(record, dueAt)) return false;
-    // Only the last run has its end in the record. A backfill must not bring back the alert of an older date.
-    const isLatest = next.run === record.run && next === successes.at(-1);
-    const succeededAt = isLatest ? record.startedAt + (record.durationMs ?? 0) : next.dueAt;
-    return Math.abs(now - Math.max(succeededAt, endedAt)) < ATTENTION_MS;
-  };
+function overtakenFailureOf(record: JobRecord, now: number, calendarIn?: CalendarLookup): JobFailure | null {
+  if (hasOvertakenMiss(record, now, calendarIn)) return "missed";
 
-  const { firstAt = -1, lastAt = -1, foundAt = 0 } = record.missed ?? {};
-  const missed = [firstAt, lastAt].filter((dueAt) => dueAt > (floor ?? -1) && !hasSucceeded(record, dueAt));
-  if (missed.some((dueAt) => isOpen(dueAt, foundAt))) return "missed";
-
+  const { occurrences } = record;
   const ended = awaitsAttempt(record) ? occurrences.filter(({ run }) => run !== record.run) : occurrences;
   for (const { dueAt, state } of ended.toReversed())
-    if ((state === "failed" || state === "interrupted") && isOpen(dueAt, 0)) return state;
+    if ((state === "failed" || state === "interrupted") && isOpen(record, dueAt, 0, now)) return state;
   return null;
+}
+
+function hasOvertakenMiss(record: JobRecord, now: number, calendarIn?: CalendarLookup): boolean {
+  if (record.missed === undefined) return false;
+  const { firstAt, lastAt, foundAt } = record.missed;
+  const outageAfter = successesOf(record).findLast(({ dueAt }) => dueAt < firstAt)?.dueAt ?? -1;
+  const isOpenMiss = (dueAt: number): boolean =>
+    dueAt > (record.floor ?? -1) &&
+    !hasSucceeded(record, dueAt) &&
+    isOpen(record, dueAt, dueAt > outageAfter ? foundAt : 0, now);
+  if (isOpenMiss(firstAt) || isOpenMiss(lastAt)) return true;
+
+  // A backfill can leave out other dates, which only a calendar knows. Evaluating one is slow.
+  const isBackfilled = hasSucceeded(record, lastAt) && now < record.startedAt + (record.durationMs ?? 0) + ATTENTION_MS;
+  const calendar = isBackfilled ? calendarIn?.(record) : undefined;
+  if (calendar === undefined || calendar === null) return false;
+  return [...missesOf(record, calendar)].some(({ dueAt, lastDueAt }) => isOpenMiss(lastDueAt ?? dueAt));
+}
+
+/** Whether a later occurrence has succeeded, but either that or the problem's discovery is less than an hour old. */
+function isOpen(record: JobRecord, dueAt: number, foundAt: number, now: number): boolean {
+  const successes = successesOf(record);
+  const next = successes.find((each) => each.dueAt > dueAt);
+  if (next === undefined || isFollowedByExtraRun(record, dueAt)) return false;
+
+  // Only the last run has its end in the record. A backfill must not bring back the alert of an older date.
+  const isLatest = next.run === record.run && next === successes.at(-1);
+  const succeededAt = isLatest ? record.startedAt + (record.durationMs ?? 0) : next.dueAt;
+  return Math.abs(now - Math.max(succeededAt, foundAt)) < ATTENTION_MS;
+}
+
+function successesOf({ occurrences }: JobRecord): JobRecord["occurrences"] {
+  return occurrences.filter(({ state }) => state === "succeeded");
 }
 
 /** Whether an operator has made up for these occurrences, or has deleted the record. No rerun repairs a null. */

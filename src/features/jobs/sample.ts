@@ -4,20 +4,17 @@ import { withResult } from "../../core/job-records/results.ts";
 import { isPaused } from "../../core/job-records/steering.ts";
 import type { JobRecord } from "../../core/job-records/table.ts";
 import type { JobSample } from "./api.ts";
-import { ATTENTION_MS, attentionOf, isOverdue, mayBeOverdue } from "./attention.ts";
+import { ATTENTION_MS, attentionOf, type CalendarLookup, isOverdue, mayBeOverdue } from "./attention.ts";
 import { countJobs } from "./listing.ts";
-import type { Calendar } from "./schedule/plan.ts";
 
 /** A job that has been overdue for this long has probably been removed. */
 const REMOVED_MS = 86_400_000;
 
-/** Evaluates the definition in a record. Returns undefined if it cannot, and null if it cannot yet. */
-export type CalendarLookup = (record: JobRecord) => Calendar | undefined | null;
-
-/** @param calendarIn null if this pod cannot judge whether a run is overdue */
+/** @param isSettled whether this pod can judge that a run is overdue */
 export function sampleOf(
   records: readonly JobRecord[],
-  calendarIn: CalendarLookup | null,
+  calendarIn: CalendarLookup,
+  isSettled: boolean,
   now: number,
 ): Omit<JobSample, "stuckJobs" | "isRepaired"> {
   const started = records.filter(({ run }) => run !== null);
@@ -30,26 +27,27 @@ export function sampleOf(
   const missedAt = records.map(({ missed }) => missed?.foundAt ?? 0);
   const lastMissAt = Math.max(0, ...missedAt.filter((at) => at <= now + MAX_JOB_CLOCK_LEAD_MS));
 
-  const failedJobs = failedJobsOf(records, calendarIn, now);
+  const failedJobs = failedJobsOf(records, calendarIn, isSettled, now);
   return { jobs: countJobs(records), jobRecords: records.length, lastStarts, lastSuccesses, lastMissAt, failedJobs };
 }
 
 /** An overdue job displaces no failure, except that of a removed job. */
 function failedJobsOf(
   records: readonly JobRecord[],
-  calendarIn: CalendarLookup | null,
+  calendarIn: CalendarLookup,
+  isSettled: boolean,
   now: number,
 ): JobSample["failedJobs"] {
   const { failing = [], others = [] } = Object.groupBy(records, (record) =>
-    attentionOf(record, now) === null ? "others" : "failing",
+    attentionOf(record, now, calendarIn) === null ? "others" : "failing",
   );
-  const overdue = calendarIn === null ? [] : overdueJobs(others, calendarIn, now);
+  const overdue = isSettled ? overdueJobs(others, calendarIn, now) : [];
 
   const isRemoved = (record: JobRecord): number => Number(idleMsOf(record, now) > REMOVED_MS);
   return [...labeledJobs(failing, now), ...overdue]
     .toSorted((a, b) => isRemoved(a) - isRemoved(b))
     .slice(0, MAX_METRIC_JOBS)
-    .map((record) => ({ name: record.name, outcome: attentionOf(record, now) ?? "overdue" }));
+    .map((record) => ({ name: record.name, outcome: attentionOf(record, now, calendarIn) ?? "overdue" }));
 }
 
 /** A calendar is slow, so this evaluates only those of the jobs that would get a series. */

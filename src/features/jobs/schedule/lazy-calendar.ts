@@ -1,5 +1,5 @@
 /** A scrape cannot wait for a module, and a sidecar loads croner for its metrics only once a job seems overdue. */
-import type { CalendarLookup } from "../sample.ts";
+import type { CalendarLookup } from "../attention.ts";
 
 type Load = () => Promise<{ readonly recordedCalendar: CalendarLookup }>;
 

@@ -1,6 +1,8 @@
 import { describe, expect, it } from "vitest";
 import { emptyRecord, type JobRecord, type RunState } from "../../../../src/core/job-records/table.ts";
 import { attentionOf, isRepaired } from "../../../../src/features/jobs/attention.ts";
+import { sampleOf } from "../../../../src/features/jobs/sample.ts";
+import { calendarOf } from "../../../../src/features/jobs/schedule/calendar.ts";
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
@@ -30,6 +32,24 @@ describe("a job whose last run has succeeded", () => {
   ])("needs attention for at most an hour if %s", ([, record, expected]) => {
     const outcomes = [ENDED_AT, ENDED_AT + HOUR_MS - 1, ENDED_AT + HOUR_MS].map((now) => attentionOf(record, now));
     expect(outcomes).toEqual([expected, expected, null]);
+  });
+
+  it.for<readonly [string, readonly (RunState | null)[], number, readonly string[]]>([
+    ["the middle of a miss", ["succeeded", null, "succeeded", "succeeded"], 7, ["missed"]],
+    ["an earlier miss", ["succeeded", null, "succeeded", "succeeded"], 9, ["missed"]],
+    ["nothing", ["succeeded", "succeeded", "succeeded", "succeeded"], 7, []],
+  ])("reports what a backfill has left out: %s", ([, states, firstNight, outcomes]) => {
+    const missed = { firstAt: firstNight * DAY_MS, lastAt: 9 * DAY_MS, foundAt: ENDED_AT };
+    const rerun = { run: 9, dueAt: 9 * DAY_MS, startedAt: ENDED_AT, durationMs: 0 };
+    const record = recordOf(states, {
+      missed,
+      since: 7 * DAY_MS,
+      ...rerun,
+      succeeded: { dueAt: 10 * DAY_MS, endedAt: 0 },
+    });
+    const failedAt = (now: number) => sampleOf([record], () => calendarOf("0 0 * * *", "UTC"), false, now).failedJobs;
+    expect(failedAt(ENDED_AT).map(({ outcome }) => outcome)).toEqual(outcomes);
+    expect(failedAt(ENDED_AT + HOUR_MS)).toEqual([]);
   });
 
   it("has repaired only the occurrences that have succeeded, until it is forgotten", () => {
