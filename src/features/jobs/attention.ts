@@ -31,15 +31,19 @@ function overtakenFailureOf(record: JobRecord, now: number, calendarIn?: Calenda
 function hasOvertakenMiss(record: JobRecord, now: number, calendarIn?: CalendarLookup): boolean {
   if (record.missed === undefined) return false;
   const { firstAt, lastAt, foundAt } = record.missed;
-  const outageAfter = successesOf(record).findLast(({ dueAt }) => dueAt < firstAt)?.dueAt ?? -1;
+  const successes = successesOf(record);
+  const outageAfter = successes.findLast(({ dueAt }) => dueAt < firstAt)?.dueAt ?? -1;
+  const endedAt = record.startedAt + (record.durationMs ?? 0);
+  // In a backfill that begins with the latest date, that rerun is the next success of the others.
+  const sinceAt = successes.at(-1)?.dueAt === lastAt ? Math.max(foundAt, endedAt) : foundAt;
   const isOpenMiss = (dueAt: number): boolean =>
     dueAt > (record.floor ?? -1) &&
     !hasSucceeded(record, dueAt) &&
-    isOpen(record, dueAt, dueAt > outageAfter ? foundAt : 0, now);
+    isOpen(record, dueAt, dueAt > outageAfter ? sinceAt : 0, now);
   if (isOpenMiss(firstAt) || isOpenMiss(lastAt)) return true;
 
   // A backfill can leave out other dates, which only a calendar knows. Evaluating one is slow.
-  const isBackfilled = hasSucceeded(record, lastAt) && now < record.startedAt + (record.durationMs ?? 0) + ATTENTION_MS;
+  const isBackfilled = hasSucceeded(record, lastAt) && now < endedAt + ATTENTION_MS;
   const calendar = isBackfilled ? calendarIn?.(record) : undefined;
   if (calendar === undefined || calendar === null) return false;
   return [...missesOf(record, calendar)].some(({ dueAt, lastDueAt }) => isOpenMiss(lastDueAt ?? dueAt));

@@ -52,6 +52,16 @@ describe("a job whose last run has succeeded", () => {
     expect(failedAt(ENDED_AT + HOUR_MS)).toEqual([]);
   });
 
+  it("reports the middle date of a late backfill that began with the latest", () => {
+    const missed = { firstAt: 8 * DAY_MS, lastAt: 10 * DAY_MS, foundAt: ENDED_AT };
+    const now = ENDED_AT + 3 * HOUR_MS;
+    const rerun = { run: 8, dueAt: 8 * DAY_MS, startedAt: now, durationMs: 0 };
+    const succeeded = { dueAt: 10 * DAY_MS, endedAt: now };
+    const record = recordOf(["succeeded", null, "succeeded"], { missed, ...rerun, succeeded });
+    const attentionAt = (at: number) => attentionOf(record, at, () => calendarOf("0 0 * * *", "UTC"));
+    expect([attentionAt(now), attentionAt(now + HOUR_MS)]).toEqual(["missed", null]);
+  });
+
   it("has repaired only the occurrences that have succeeded, until it is forgotten", () => {
     const record = recordOf(["failed", "succeeded"]);
     const spans = [[10 * DAY_MS], [9 * DAY_MS, 10 * DAY_MS], null];
