@@ -66,7 +66,8 @@ const SETTINGS: Readonly<Record<Part, Settings>> = {
   "api-server-and-builds": { ...TIMED, setupFiles: ["test/support/property-seed.ts"], sequence: { groupOrder: 6 } },
   capacity: { ...TIMED, maxWorkers: 1, maxConcurrency: 12, sequence: { groupOrder: 7 } },
   "searches-packaging-databases": { ...SIMULATED, isolate: true, sequence: { groupOrder: 8 } },
-  ecosystem: { ...TIMED, maxWorkers: 1, sequence: { groupOrder: 9 } },
+  // The files share the cluster's controllers and firewall, and their tests wait for the alerts' real durations.
+  ecosystem: { ...TIMED, maxWorkers: 1, testTimeout: 2 * HANG_TIMEOUT_MS, sequence: { groupOrder: 9 } },
 };
 
 // Without this cache, every process that a test starts strips the types from its sources again.

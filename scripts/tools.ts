@@ -6,7 +6,8 @@
  * - `npm run tools -- --all` also installs the optional ones: Helm 3, Docker Compose, Kubernetes' control plane, etcd,
  *   MinIO, crane, supercronic, Node-RED, PostgreSQL 18, MySQL 8.4 and Prometheus. Debian's Prometheus cannot discover
  *   pods.
- * - `npm run tools -- --ecosystem` installs what only test/ecosystem needs: QEMU, and Node.js for arm64.
+ * - `npm run tools -- --ecosystem` installs what only test/ecosystem needs: the programs of scripts/ecosystem.ts, QEMU,
+ *   and Node.js for arm64.
  * - `npm run tools -- bench-etcd` builds the current etcd for the benchmarks. No test needs it, so `--all` omits it.
  *
  * Each tool is a Go program with a pinned version, in a folder of .cache/tools that is named after that version. If
@@ -23,6 +24,7 @@ import { spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { cpSync, existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
+import { COMPONENT_FLAGS, COMPONENTS, copyDefinitions, writeModule } from "./ecosystem.ts";
 import { folderOf, KUBERNETES_VERSIONS, prepareSchemas, SCHEMAS } from "./schemas.ts";
 
 const ROOT = join(import.meta.dirname, "..");
@@ -123,6 +125,7 @@ const TABLE = {
     tags: "remove_all_sd,enable_kubernetes_sd",
     slow: true,
   },
+  ...COMPONENTS,
 } as const satisfies Readonly<Record<string, Tool>>;
 
 export type ToolName = keyof typeof TABLE;
@@ -131,9 +134,10 @@ const DIRECTORIES = { schemas: SCHEMAS, "node-red": NODE_RED, "node-arm64": NODE
 export type Requirement = ToolName | keyof typeof DIRECTORIES;
 
 const isTool = (name: string): name is ToolName => name in TABLE;
+const isComponent = (name: string): name is keyof typeof COMPONENTS => name in COMPONENTS;
 const NAMES = Object.keys(TABLE).filter(isTool);
 const ALL = [...NAMES, ...Object.keys(DIRECTORIES)];
-const FOR_ECOSYSTEM = ["qemu", "node-arm64"];
+const FOR_ECOSYSTEM = [...Object.keys(COMPONENTS), "qemu", "node-arm64"];
 const OMITTED = new Set([...FOR_ECOSYSTEM, "bench-etcd", ...(IS_LATEST ? [] : ["promtool"])]);
 const GROUPS: Readonly<Record<string, readonly string[]>> = {
   "--all": ALL.filter((name) => !OMITTED.has(name)),
@@ -155,12 +159,21 @@ export function pathOf(name: ToolName): string {
   return pathOfVersion(name, versionOf(name));
 }
 
+/** The folder with the custom resource definitions of a program of scripts/ecosystem.ts. */
+export function definitionsOf(name: ToolName): string {
+  return join(dirname(pathOf(name)), "definitions");
+}
+
+function isSlow(name: Requirement): boolean {
+  if (!isTool(name)) return name !== "schemas";
+  const { slow }: Tool = TABLE[name];
+  return slow === true || isComponent(name);
+}
+
 /** Returns the skip reason for a test that needs these tools, or null if all of them are installed. */
 export function toolSkipReason(...names: readonly Requirement[]): string | null {
   const absent = names.filter((name) => !existsSync(isTool(name) ? pathOf(name) : DIRECTORIES[name]));
-  const tools: Readonly<Record<ToolName, Tool>> = TABLE;
-  const isSlow = absent.some((name) => (isTool(name) ? tools[name].slow === true : name !== "schemas"));
-  const command = `npm run tools${isSlow ? ` -- ${absent.join(" ")}` : ""}`;
+  const command = `npm run tools${absent.some(isSlow) ? ` -- ${absent.join(" ")}` : ""}`;
   return absent.length === 0 ? null : `needs ${absent.join(", ")}: ${command}`;
 }
 
@@ -196,8 +209,14 @@ function wrapperModule(module: string, version: string, cwd: string): string {
   ].join("\n");
 }
 
-function build({ path, version, module, ldflags = "", tags = "" }: Tool, directory: string, out: string): GoResult {
+function build(name: ToolName, directory: string, out: string): GoResult {
+  const { path, version, module, ldflags = "", tags = "" }: Tool = TABLE[name];
   const flags = ["-trimpath", `-tags=${tags}`, `-ldflags=-s -w ${ldflags}`];
+  if (isComponent(name)) {
+    writeModule(COMPONENTS[name], directory);
+    copyDefinitions(COMPONENTS[name], definitionsOf(name), directory);
+    return go(["build", "-mod=mod", ...flags, ...COMPONENT_FLAGS, "-o", out, path], directory, { GOGC: "400" });
+  }
   if (module === undefined) return go(["install", ...flags, `${path}@${version}`], directory, { GOBIN: directory });
   writeFileSync(join(directory, "go.mod"), wrapperModule(module, version, directory));
   return go(["build", "-mod=mod", ...flags, "-o", out, path], directory);
@@ -242,7 +261,7 @@ function install(name: ToolName): boolean {
   try {
     // Go names the binary after the last element of its import path, ignoring a major version suffix.
     const binary = join(directory, basename(tool.path.replace(/\/v\d+$/u, "")));
-    const { status, stderr } = build(tool, directory, binary);
+    const { status, stderr } = build(name, directory, binary);
     if (status !== 0) {
       console.error(`${name} ${tool.version} could not be installed: ${stderr}`);
       return false;
@@ -306,8 +325,7 @@ function run(wanted: readonly string[]): void {
     return;
   }
   mkdirSync(TOOLS, { recursive: true });
-  const tools: Readonly<Record<ToolName, Tool>> = TABLE;
-  const names = NAMES.filter((name) => (wanted.length === 0 ? tools[name].slow !== true : wanted.includes(name)));
+  const names = NAMES.filter((name) => (wanted.length === 0 ? !isSlow(name) : wanted.includes(name)));
   installFromConda(names);
   for (const name of names) if (!existsSync(pathOf(name)) && !install(name)) process.exitCode = 1;
   if (wanted.includes("node-red") && !existsSync(NODE_RED) && !installNodeRed()) process.exitCode = 1;

@@ -31,7 +31,7 @@ jobs:
             ~/go/pkg/mod
           key: >-
             ${{ inputs.arguments || 'gate' }}-${{ steps.go.outputs.go-version }}-${{
-            hashFiles('.ci/run', 'scripts/tools.ts', 'scripts/schemas.ts', 'clients/go/controller/go.sum',
+            hashFiles('.ci/run', 'scripts/tools.ts', 'scripts/ecosystem.ts', 'scripts/schemas.ts', 'clients/go/controller/go.sum',
             'test/cluster/machine/programs/go.mod', 'test/cluster/support/node-red/package-lock.json') }}
       # Tests that partition networks and break disks need root. The caches stay in the runner's home directory.
       - shell: bash

@@ -52,7 +52,7 @@ async function expectEnd(args: readonly string[], line: string): Promise<string>
 }
 
 function expectRan(parts: readonly Part[]): void {
-  const expected = parts.map((part) => `${part} ${["installation", "cluster", "nodes"].includes(part)}`);
+  const expected = parts.map((part) => `${part} ${["installation", "cluster", "nodes", "ecosystem"].includes(part)}`);
   expect(readFileSync(join(project, "ran"), "utf8").trim().split("\n").toSorted()).toEqual(expected.toSorted());
 }
 
