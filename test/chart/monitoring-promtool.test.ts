@@ -304,7 +304,9 @@ describe("the guide's rule for a job that has not started", () => {
   const NIGHTS = [2, 26, 50, 74];
 
   const seriesOf = ([pod, fromHour, untilHour, starts]: Life, name = "report"): object => ({
-    series: `tenure_job_last_start_timestamp_seconds{namespace="default",group="shop-tenure",pod="${pod}",name="${name}"}`,
+    series:
+      "tenure_job_last_start_timestamp_seconds" +
+      `{namespace="default",group="shop-tenure",pod="${pod}",name="${name}"}`,
     values: Array.from({ length: (END_HOUR * HOUR_S) / STEP_S + 1 }, (_, step) => {
       const hour = (step * STEP_S) / HOUR_S;
       const start = starts.findLast((each) => each <= hour);
