@@ -15,7 +15,9 @@ describe("certificates created with openssl", () => {
     const directory = await createTemporaryDirectory();
     onTestFinished(() => directory.remove());
     const [, commands = ""] = /<!-- run: certificates -->\n```sh\n([^]*?)```/u.exec(readFileSync(PAGE, "utf8")) ?? [];
-    const made = spawnSync("sh", ["-euc", commands], { cwd: directory.path, encoding: "utf8" });
+    // A reader enters the name of their own Service.
+    const script = commands.replace("service=shop-tenure-peers.", "service=app-peers.");
+    const made = spawnSync("sh", ["-euc", script], { cwd: directory.path, encoding: "utf8" });
     expect(commands).toContain("openssl");
     expect(made.status, made.stderr).toBe(0);
 

@@ -22,6 +22,10 @@ import { assertSafety } from "../support/violation.ts";
 /** The other fixtures name the addresses of peers, which this test does not own. */
 const ENDED = fixturesWith(OBSERVED).filter((name) => /released|guarded|notice|cf04f66/u.test(name));
 
+/** A recording that has a Lease with a copy also pauses the job `cleanup`. */
+const isWithPause = (name: string): boolean =>
+  existsSync(join(FORMATS, name.replace("-released-", "-marks-"), OBSERVED)) && /^[\d.]+-released-/u.test(name);
+
 it.concurrent.for(ENDED)("%s leads with a higher token, and repeats no job", async (name, context) => {
   const pathOf = (part: string): string => join(FORMATS, name, part);
   const lease = existsSync(pathOf(LEASE_OBJECT)) ? LEASE_OBJECT : LEASE_DIRECTORY;
@@ -43,6 +47,7 @@ it.concurrent.for(ENDED)("%s leads with a higher token, and repeats no job", asy
   for (const job of jobs) {
     const result = await run(job.name, { dueAt: job.dueAt });
     assertSafety(() => expect(result, `a second run of ${job.name}`).not.toBe("started"));
-    expect(result).toBe("already-ran");
+    const isPaused = job.name === "cleanup" && isWithPause(name);
+    expect(result).toBe(isPaused ? "job_paused" : "already-ran");
   }
 });

@@ -22,19 +22,4 @@ export const EXCLUDED_FILES: readonly Exclusion[] = [
 ];
 
 /** Keyed by the name of the runner. */
-export const EXCLUDED_TESTS: Readonly<Record<string, readonly Exclusion[]>> = {
-  Python: [
-    "test_work_that_stops_at_a_late_loss_is_no_overrun",
-    "test_a_loss_among_many_threads_names_the_interpreter_lock",
-    "test_neither_a_later_stall_nor_many_threads_conceal_a_long_pause",
-  ].map((test) => ({
-    name: `test_checks.CheckTest.${test}`,
-    reason: "Corrected result: try_run fails if a check has reported the loss to its function.",
-  })),
-  Vitest: [
-    {
-      name: "a mutex that is drained > succeeds if a saved signal is read",
-      reason: "Corrected result: a mutex fails if its function finds a saved signal aborted.",
-    },
-  ],
-};
+export const EXCLUDED_TESTS: Readonly<Record<string, readonly Exclusion[]>> = {};
