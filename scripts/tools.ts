@@ -215,7 +215,11 @@ function build(name: ToolName, directory: string, out: string): GoResult {
   if (isComponent(name)) {
     writeModule(COMPONENTS[name], directory);
     copyDefinitions(COMPONENTS[name], definitionsOf(name), directory);
-    return go(["build", "-mod=mod", ...flags, ...COMPONENT_FLAGS, "-o", out, path], directory, { GOGC: "400" });
+    const options = ["-mod=mod", ...flags, ...COMPONENT_FLAGS];
+    // A program of our own has its dependencies only in this module, so no other check can vet it.
+    const vetted = path.startsWith("./") ? go(["vet", ...options, path], directory) : null;
+    if (vetted !== null && vetted.status !== 0) return vetted;
+    return go(["build", ...options, "-o", out, path], directory, { GOGC: "400" });
   }
   if (module === undefined) return go(["install", ...flags, `${path}@${version}`], directory, { GOBIN: directory });
   writeFileSync(join(directory, "go.mod"), wrapperModule(module, version, directory));

@@ -31,8 +31,13 @@ export function hasLargeDependencies(directory: string): boolean {
   return ["clients/go/controller", "bench/client-go", "bench/load/go"].some((path) => directory.startsWith(path));
 }
 
+/** This program is in no module until scripts/tools.ts builds it, which also vets it. */
+const VETTED_WHEN_BUILT = "test/ecosystem/programs/cert-manager";
+
 /** The directories of the checked files, because go vet analyzes whole packages. */
-export const goPackages = (): readonly string[] => [...new Set(goFiles().map((file) => dirname(file)))];
+export function goPackages(): readonly string[] {
+  return [...new Set(goFiles().map((file) => dirname(file)))].filter((directory) => directory !== VETTED_WHEN_BUILT);
+}
 
 /** With -trimpath, go vet shares the build cache with tenure-run and the controller's tests. */
 export function vet(directory: string): string {
