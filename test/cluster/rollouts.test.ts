@@ -249,7 +249,7 @@ describe.skipIf(reason !== null)(`verified rollouts${reason === null ? "" : ` ($
       expect(await app.causesAfter(stalled)).toEqual([]);
     }));
 
-  it("returns to the old version when a release never becomes ready, and does not repeat the trial", () =>
+  it("returns to the old version when a release never becomes ready, and retries after an eviction", () =>
     forBoth(async (app) => {
       const sinceMs = Date.now();
       await expect(app.deploy(["4", "unready"], SETTINGS, "--wait", "--timeout=20s")).rejects.toThrow("UPGRADE FAILED");
@@ -274,12 +274,14 @@ describe.skipIf(reason !== null)(`verified rollouts${reason === null ? "" : ` ($
       const hasReplacements = async (): Promise<void> => {
         const { members, revisions = [] } = await app.state();
         expect(members.filter(({ id }) => !stalled.members.some((each) => each.id === id))).toHaveLength(2);
-        expect(revisions.filter(({ verdict }) => verdict === "failed").flatMap(({ pods }) => pods)).toHaveLength(
-          failedPods,
-        );
+        const failedAgain = revisions.filter(({ verdict, trials }) => verdict === "failed" && trials === 2);
+        expect(failedAgain.flatMap(({ pods }) => pods)).toHaveLength(failedPods);
       };
       await waitFor(hasReplacements, CLUSTER_TIMEOUT_MS, POLL_MS);
-      expect(await app.causesAfter(stalled)).not.toContain("trial");
+      const hasReturned = async (): Promise<void> =>
+        expect((await app.causesAfter(stalled)).slice(-2)).toEqual(["trial", "failure"]);
+      await waitFor(hasReturned, CLUSTER_TIMEOUT_MS, POLL_MS);
+      expect((await app.causesAfter(stalled)).filter((cause) => cause === "trial")).toHaveLength(1);
     }));
 
   it("completes a fixed release without manual steps", () =>
