@@ -35,7 +35,8 @@ function hasOvertakenMiss(record: JobRecord, now: number, calendarIn?: CalendarL
   const outageAfter = successes.findLast(({ dueAt }) => dueAt < firstAt)?.dueAt ?? -1;
   const endedAt = record.startedAt + (record.durationMs ?? 0);
   // In a backfill that begins with the latest date, that rerun is the next success of the others.
-  const sinceAt = successes.at(-1)?.dueAt === lastAt ? Math.max(foundAt, endedAt) : foundAt;
+  const isBackfilling = successes.at(-1)?.dueAt === lastAt && (record.dueAt ?? Infinity) <= lastAt;
+  const sinceAt = isBackfilling ? Math.max(foundAt, endedAt) : foundAt;
   const isOpenMiss = (dueAt: number): boolean =>
     dueAt > (record.floor ?? -1) &&
     !hasSucceeded(record, dueAt) &&

@@ -60,6 +60,9 @@ describe("a job whose last run has succeeded", () => {
     const record = recordOf(["succeeded", null, "succeeded"], { missed, ...rerun, succeeded });
     const attentionAt = (at: number) => attentionOf(record, at, () => calendarOf("0 0 * * *", "UTC"));
     expect([attentionAt(now), attentionAt(now + HOUR_MS)]).toEqual(["missed", null]);
+
+    const nextNight = { run: 11, dueAt: 11 * DAY_MS, startedAt: 11 * DAY_MS, state: "running" } as const;
+    expect(attentionOf({ ...record, ...nextNight }, 11 * DAY_MS, () => calendarOf("0 0 * * *", "UTC"))).toBeNull();
   });
 
   it("has repaired only the occurrences that have succeeded, until it is forgotten", () => {
