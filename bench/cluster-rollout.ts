@@ -22,7 +22,8 @@ leadership, and acquires a shared lock and a lock of its own up to four times a 
   --client NAME     the application: go, which requests 100m of CPU, or node, which requests 50m (default: go)
   --pods N          the number of pods (default: 12)
   --rollouts N      the number of rollouts (default: 2)
-  --set KEY=VALUE   a value of examples/shop, such as tenure.leader.deletionCost=1000 or rollingUpdate.maxUnavailable=0
+  --set KEY=VALUE   a value of examples/shared-locks, such as tenure.leader.deletionCost=1000
+                    or rollingUpdate.maxUnavailable=0
   --help            print this help
 `;
 const MUTEX_TIMEOUT_MS = 2_000;

@@ -160,7 +160,7 @@ const skipReason = toolSkipReason("helm", "kustomize", "etcd", "kube-apiserver")
 
 describe.skipIf(skipReason !== null)(`the permissions in SECURITY.md${skipReason ? ` (${skipReason})` : ""}`, () => {
   const defer = cleanUpAfterAll();
-  const shop = parentChart("examples/shop");
+  const shop = parentChart("examples/shared-locks");
 
   type Route = (namespace: string) => readonly KubeObject[] | Promise<readonly KubeObject[]>;
   const routes: Readonly<Record<string, Route>> = {

@@ -46,7 +46,7 @@ function portsOf(rendering: Rendering): Destinations {
 
 describe("networkPolicy.egress", () => {
   needs("helm");
-  const shop = parentChart("examples/shop");
+  const shop = parentChart("examples/shared-locks");
   const workload = {
     singleton: true,
     relay: true,

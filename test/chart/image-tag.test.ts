@@ -24,7 +24,7 @@ describe("a tag that looks like a version of tenure", () => {
   needs("helm", "kustomize");
   const directory = mkdtempSync(join(tmpdir(), "tenure-image-tag-"));
   afterAll(() => rmSync(directory, { recursive: true }));
-  const shop = parentChart("examples/shop");
+  const shop = parentChart("examples/shared-locks");
 
   const imageOf = (tag: string): object => ({ repository: REPOSITORY, tag });
   const standalone = (tag: string, values: object): string =>

@@ -15,7 +15,8 @@ import { CLUSTER_TIMEOUT_MS, faultSkipReason, IMAGE, machine, Namespace, TIMEOUT
 import { MINUTE_MS, nextMinute } from "./support/scheduled-job.ts";
 import { ServiceDatabase, type Task, type TaskName } from "./support/service-database.ts";
 
-const INSTALL = recipe("install", "docs/install/helm-dependency.md");
+const PAGE = "docs/install/example-chart.md";
+const INSTALL = recipe("install", PAGE);
 const UPGRADE = INSTALL.slice(INSTALL.indexOf("helm upgrade"));
 /** The table that each release's worker needs. The database lacks that of the third. */
 const TABLES = ["orders", "orders", "coupons"];
@@ -108,94 +109,109 @@ describe.skipIf(reason !== null)(`examples/service${reason === null ? "" : ` (${
     await namespace.start("client", [`http://${address}/order`, "200"]);
   });
 
-  afterEach(async () => {
-    const { mails, tasks } = database;
-    const dueTimes = tasks.flatMap(({ dueAt }) => dueAt ?? []);
-    const overlapping = tasks.filter((task, index) => task.fromMs < (tasks[index - 1]?.untilMs ?? 0));
-    assertSafety(() => {
-      expect(mails.length, "mails").toBe(new Set(mails.map(({ order }) => order)).size);
-      expect(dueTimes, "the runs' due times").toEqual([...new Set(dueTimes)]);
-      expect(overlapping, "tasks that began during another").toEqual([]);
+  describe("in service", () => {
+    afterEach(async () => {
+      const { mails, tasks } = database;
+      const dueTimes = tasks.flatMap(({ dueAt }) => dueAt ?? []);
+      const overlapping = tasks.filter((task, index) => task.fromMs < (tasks[index - 1]?.untilMs ?? 0));
+      assertSafety(() => {
+        expect(mails.length, "mails").toBe(new Set(mails.map(({ order }) => order)).size);
+        expect(dueTimes, "the runs' due times").toEqual([...new Set(dueTimes)]);
+        expect(overlapping, "tasks that began during another").toEqual([]);
+      });
+
+      // The client logs each change in the response.
+      const responses = (await namespace.kubectl("logs", "client")).trim().split("\n");
+      expect(responses.map((line) => JSON.parse(line) as unknown)).toMatchObject([{ body: "ok" }]);
     });
 
-    // The client logs each change in the response.
-    const responses = (await namespace.kubectl("logs", "client")).trim().split("\n");
-    expect(responses.map((line) => JSON.parse(line) as unknown)).toMatchObject([{ body: "ok" }]);
-  });
-
-  it("migrates before the first worker starts, and mails the orders", async () => {
-    expect(database.tasks[0]).toMatchObject({ task: "migration", release: 1, isFinished: true });
-    expect(await nextMail()).toMatchObject({ release: 1 });
-  });
-
-  it("migrates between two runs, and finishes the second although the deployment deletes its pod", async () => {
-    const first = await nextBusy("report");
-    database.slow.add("migration");
-    const deployment = deploy(2);
-    const waitsForLock = async (): Promise<void> =>
-      expect(await namespace.kubectl("logs", "job/shop-migration", "-c", "migration")).toContain("waiting");
-    await until(waitsForLock);
-    await finishAt(first, Date.now() + 5_000);
-
-    // A run that fell due during the first may precede the migration.
-    database.slow.delete("report");
-    const migration = await until(() => {
-      for (const task of database.tasks) task.isBusy &&= task.task === "migration";
-      const latest = database.tasks.at(-1);
-      if (latest?.task !== "migration") throw new Error("the migration has not begun");
-      return latest;
+    it("migrates before the first worker starts, and mails the orders", async () => {
+      expect(database.tasks[0]).toMatchObject({ task: "migration", release: 1, isFinished: true });
+      expect(await nextMail()).toMatchObject({ release: 1 });
     });
-    database.slow.delete("migration");
-    database.slow.add("report");
-    const dueAt = nextMinute(0);
-    await finishAt(migration, dueAt + 5_000);
 
-    const second = await nextBusy("report");
-    expect(second).toMatchObject({ dueAt, release: 1 });
-    await finishAfterDeletion(second);
-    await deployment;
-    expect(await nextMail()).toMatchObject({ release: 2 });
+    it("migrates between two runs, and finishes the second although the deployment deletes its pod", async () => {
+      const first = await nextBusy("report");
+      database.slow.add("migration");
+      const deployment = deploy(2);
+      const waitsForLock = async (): Promise<void> =>
+        expect(await namespace.kubectl("logs", "job/shop-migration", "-c", "migration")).toContain("waiting");
+      await until(waitsForLock);
+      await finishAt(first, Date.now() + 5_000);
+
+      // A run that fell due during the first may precede the migration.
+      database.slow.delete("report");
+      const migration = await until(() => {
+        for (const task of database.tasks) task.isBusy &&= task.task === "migration";
+        const latest = database.tasks.at(-1);
+        if (latest?.task !== "migration") throw new Error("the migration has not begun");
+        return latest;
+      });
+      database.slow.delete("migration");
+      database.slow.add("report");
+      const dueAt = nextMinute(0);
+      await finishAt(migration, dueAt + 5_000);
+
+      const second = await nextBusy("report");
+      expect(second).toMatchObject({ dueAt, release: 1 });
+      await finishAfterDeletion(second);
+      await deployment;
+      expect(await nextMail()).toMatchObject({ release: 2 });
+    });
+
+    it("finishes a run whose node is drained", async () => {
+      const run = await nextBusy("report");
+      database.slow.delete("report");
+      const node = await ofPod(run.pod, ".spec.nodeName");
+      try {
+        // The selector spares the client, and the cluster's DNS pods, which later tests expect on separate nodes.
+        const drain = namespace.kubectl("drain", node, "--pod-selector=app", "--delete-emptydir-data", TIMEOUT_FLAG);
+        await Promise.all([drain, finishAfterDeletion(run)]);
+      } finally {
+        await namespace.kubectl("uncordon", node);
+      }
+      expect(await nextMail()).toMatchObject({ release: 2 });
+    });
+
+    it("serves every request while a row crashes every worker", async () => {
+      const workers = await ofPods("shop-worker", ".metadata.name");
+      const repair = database.addBadOrder();
+      await until(() => expect(new Set(database.crashes.map(({ pod }) => pod))).toEqual(new Set(workers)));
+      repair();
+      expect(await nextMail()).toMatchObject({ release: 2 });
+      await namespace.kubectl("wait", "--for=condition=Ready", "pod", ...workers, TIMEOUT_FLAG);
+    });
+
+    it("keeps the old workers, and fails in Helm, if a release's worker crashes", async () => {
+      const workers = await ofPods("shop-worker", ".metadata.name");
+      await expect(deploy(3, FAILURE_TIMEOUT_FLAG)).rejects.toThrow(/UPGRADE FAILED: [^]*shop-worker/u);
+
+      await until(() => expect(database.crashes.at(-1)).toMatchObject({ release: 3 }));
+      expect(workers).toContain((await nextMail())?.pod);
+      for (const pod of workers) expect(await ofPod(pod, ".metadata.deletionTimestamp")).toBe("");
+    });
+
+    it("deploys the same release after a rollback and a repair of its cause", async () => {
+      await namespace.helm("rollback", "shop", "--wait", TIMEOUT_FLAG);
+      database.tables.add("coupons");
+      await deploy(3);
+
+      expect(await nextMail()).toMatchObject({ release: 3 });
+      const count = database.tasks.length;
+      await until(() => expect(database.tasks.slice(0, count).filter(({ isFinished }) => !isFinished)).toEqual([]));
+    });
   });
 
-  it("finishes a run whose node is drained", async () => {
-    const run = await nextBusy("report");
-    database.slow.delete("report");
-    const node = await ofPod(run.pod, ".spec.nodeName");
-    try {
-      // The selector spares the client, and the cluster's DNS pods, which later tests expect on separate nodes.
-      const drain = namespace.kubectl("drain", node, "--pod-selector=app", "--delete-emptydir-data", TIMEOUT_FLAG);
-      await Promise.all([drain, finishAfterDeletion(run)]);
-    } finally {
-      await namespace.kubectl("uncordon", node);
-    }
-    expect(await nextMail()).toMatchObject({ release: 2 });
-  });
+  it("leaves nothing after the documented commands for uninstalling it", async () => {
+    await namespace.kubectl("delete", "pod/client", "--now");
 
-  it("serves every request while a row crashes every worker", async () => {
-    const workers = await ofPods("shop-worker", ".metadata.name");
-    const repair = database.addBadOrder();
-    await until(() => expect(new Set(database.crashes.map(({ pod }) => pod))).toEqual(new Set(workers)));
-    repair();
-    expect(await nextMail()).toMatchObject({ release: 2 });
-    await namespace.kubectl("wait", "--for=condition=Ready", "pod", ...workers, TIMEOUT_FLAG);
-  });
+    await namespace.shell(recipe("uninstall", PAGE).replace(/--timeout \w+/u, TIMEOUT_FLAG));
+    expect(await namespace.kubectl("get", "pods", "--field-selector=status.phase=Running", "-o=name")).toBe("");
+    await namespace.shell(recipe("clean", "docs/install/running-service.md"));
 
-  it("keeps the old workers, and fails in Helm, if a release's worker crashes", async () => {
-    const workers = await ofPods("shop-worker", ".metadata.name");
-    await expect(deploy(3, FAILURE_TIMEOUT_FLAG)).rejects.toThrow(/UPGRADE FAILED: [^]*shop-worker/u);
-
-    await until(() => expect(database.crashes.at(-1)).toMatchObject({ release: 3 }));
-    expect(workers).toContain((await nextMail())?.pod);
-    for (const pod of workers) expect(await ofPod(pod, ".metadata.deletionTimestamp")).toBe("");
-  });
-
-  it("deploys the same release after a rollback and a repair of its cause", async () => {
-    await namespace.helm("rollback", "shop", "--wait", TIMEOUT_FLAG);
-    database.tables.add("coupons");
-    await deploy(3);
-
-    expect(await nextMail()).toMatchObject({ release: 3 });
-    const count = database.tasks.length;
-    await until(() => expect(database.tasks.slice(0, count).filter(({ isFinished }) => !isFinished)).toEqual([]));
+    const kinds = "all,poddisruptionbudgets,secrets,serviceaccounts,roles,rolebindings,leases";
+    await until(async () =>
+      expect((await namespace.kubectl("get", kinds, "-o=name")).trim()).toBe("serviceaccount/default"),
+    );
   });
 });

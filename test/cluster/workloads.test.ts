@@ -1,5 +1,5 @@
 /**
- * Tests docs/guides/multiple-workloads.md with the chart in examples/shop: web pods, workers, a CronJob and a
+ * Tests docs/guides/multiple-workloads.md with the chart in examples/shared-locks: web pods, workers, a CronJob and a
  * migration share one group. All but the workers compete for one named lock, whose history is checked at the end.
  */
 import { beforeAll, describe, expect, it } from "vitest";

@@ -1,4 +1,4 @@
-/** The chart in examples/shop, with programs that report their leadership and their locks to a journal. */
+/** The chart in examples/shared-locks, with programs that report their leadership and their locks to a journal. */
 import { cpSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -31,7 +31,7 @@ export class Shop {
   static async prepare(name: string, mutexTimeoutMs: number): Promise<Shop> {
     const group = await Group.prepareWithPod(name, "node-1");
     const directory = mkdtempSync(join(tmpdir(), "tenure-shop-"));
-    cpSync(join(ROOT, "examples", "shop"), join(directory, "shop"), { recursive: true });
+    cpSync(join(ROOT, "examples", "shared-locks"), join(directory, "shop"), { recursive: true });
     cpSync(CHART, join(directory, "shop", "charts", "tenure"), { recursive: true });
     const outfile = join(directory, "mutex-load.mjs");
     const entryPoints = [join(import.meta.dirname, "mutex-load.ts")];
