@@ -1,7 +1,8 @@
 /** Runs `tenure-run --schedule` through an upgrade from the last release, its rollback and another upgrade. */
 import { setTimeout as delay } from "node:timers/promises";
 import { describe, expect, it } from "vitest";
-import type { JobListResponse } from "../../src/features/jobs/api.ts";
+import { present } from "../../src/base/assert.ts";
+import type { JobListResponse, JobStatus } from "../../src/features/jobs/api.ts";
 import { waitFor } from "../support/timeout.ts";
 import { assertSafety } from "../support/violation.ts";
 import type { Group } from "./support/group.ts";
@@ -30,6 +31,18 @@ async function untilSucceeded({ namespace }: Group, dueAt: number): Promise<void
     expect(statuses).toEqual([{ name: "report", state: "succeeded" }]);
   };
   await waitFor(hasSucceeded, CLUSTER_TIMEOUT_MS, 1_000);
+}
+
+const operate = ({ namespace }: Group, command: "pause" | "resume"): Promise<string> =>
+  namespace.kubectl("exec", "app-0", "-c", "tenure", "--", "tenure", "jobs", command, "report");
+
+function untilPaused({ namespace }: Group): Promise<JobStatus> {
+  const pausedStatus = async (): Promise<JobStatus> => {
+    const { statuses } = (await namespace.get("app-0", "/jobs")) as JobListResponse;
+    expect(statuses).toMatchObject([{ name: "report", state: "paused", pausedAt: expect.any(Number) }]);
+    return present(statuses[0], "a status");
+  };
+  return waitFor(pausedStatus, CLUSTER_TIMEOUT_MS, 1_000);
 }
 
 describe.skipIf(reason !== null)(`a schedule of the last release${reason === null ? "" : ` (${reason})`}`, () => {
@@ -77,5 +90,25 @@ describe.skipIf(reason !== null)(`a schedule of the last release${reason === nul
     assertSafety(() => expect(started).toEqual([...new Set(started)]));
     expect(new Set(entries.map((entry) => entry.dueAt))).toEqual(new Set([dueAt]));
     expect(await entriesOf(group, "finished")).toHaveLength(1);
+  });
+
+  it.concurrent("keeps a pause through every rollout, and runs once it is resumed", OPTIONS, async (context) => {
+    const group = await prepare(context, "paused");
+    await installLastRelease(group, ...valuesFor("--schedule=* * * * *"));
+    await allowFinish(group, "statefulset/app");
+    await untilEntries(group, "finished", 1);
+    await operate(group, "pause");
+    const { pausedAt = Number.NaN } = await untilPaused(group);
+
+    for (const rollout of ROLLOUTS) {
+      await roll(group, rollout);
+      expect(await untilPaused(group)).toMatchObject({ pausedAt });
+    }
+    await delay(nextMinute(0) + LEAD_MS - Date.now());
+
+    const started = await entriesOf(group, "began");
+    assertSafety(() => expect(started.filter(({ dueAt }) => dueAt > pausedAt)).toEqual([]));
+    await operate(group, "resume");
+    await untilEntries(group, "finished", started.length + 1);
   });
 });
