@@ -23,6 +23,8 @@ export interface Footprint {
   readonly holderMiB: number;
   readonly followerMiB: number;
   readonly bareMiB: number;
+  /** The memory that the pods of a node cannot share. */
+  readonly anonymousMiB: { readonly holder: number; readonly follower: number; readonly bare: number };
   /** Percent of one core. */
   readonly holderCpu: number;
   readonly followerCpu: number;
@@ -104,11 +106,17 @@ export async function measureFootprint(
     const cpu = [...all, ...others].map((pid, index) => ((cpuMs(pid) - (before[index] ?? 0)) / durationMs) * 100);
     const memory = all.map(residentMiB);
     const bareMiB = memory.at(-1) ?? Number.NaN;
+    const anonymous = all.map(anonymousMiB);
     return {
       freshMiB: freshMiB - bareMiB,
       holderMiB: (memory[0] ?? Number.NaN) - bareMiB,
       followerMiB: Math.max(...memory.slice(1, -1)) - bareMiB,
       bareMiB,
+      anonymousMiB: {
+        holder: anonymous[0] ?? Number.NaN,
+        follower: Math.max(...anonymous.slice(1, -1)),
+        bare: anonymous.at(-1) ?? Number.NaN,
+      },
       holderCpu: cpu[0] ?? Number.NaN,
       followerCpu: Math.max(...cpu.slice(1, members.length)),
       others:

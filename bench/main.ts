@@ -62,8 +62,8 @@ installed.
                 and one CPU limit (0 for none)
   --runs N      the number of runs for each cell of "quota"
   --baseline FILE
-                the dist/main.js of another version, which is then also measured in "leader", "idle", "locks",
-                "quota" and "successor".
+                the dist/main.js of another version, which is then also measured in "leader", "footprint", "idle",
+                "locks", "quota" and "successor".
                 It runs with the flags of its own Dockerfile, and in "idle" with its own Go client
   --help        print this help
 `;
@@ -126,8 +126,8 @@ function leader(): Promise<readonly Row[]> {
   return measureLeaderCost(quick ? 5 : 15, values.baseline);
 }
 
-async function footprint(): Promise<readonly Row[]> {
-  return withGroup(async (group) => {
+async function footprint(main?: string): Promise<readonly Row[]> {
+  const measureGroup = async (group: LocalGroup): Promise<readonly Row[]> => {
     log("resource usage of an idle group after polls, probes and scrapes …");
     const measure = (others: readonly number[]): Promise<Footprint> =>
       measureFootprint(group, quick ? 10_000 : 60_000, others);
@@ -139,6 +139,9 @@ async function footprint(): Promise<readonly Row[]> {
       scalarRow("resident memory, leader, vs. bare node:http", memory(cost.holderMiB), "+26 MiB"),
       scalarRow("resident memory, leader before the first request", memory(cost.freshMiB), ""),
       scalarRow("resident memory, follower", memory(cost.followerMiB), "+26 MiB"),
+      scalarRow("anonymous memory, leader", `${cost.anonymousMiB.holder.toFixed(1)} MiB`, ""),
+      scalarRow("anonymous memory, follower", `${cost.anonymousMiB.follower.toFixed(1)} MiB`, ""),
+      scalarRow("anonymous memory, bare node:http", `${cost.anonymousMiB.bare.toFixed(1)} MiB`, ""),
       scalarRow("CPU (one core), leader", `${cost.holderCpu.toFixed(2)} %`, "0.6 %"),
       scalarRow("CPU (one core), follower", `${cost.followerCpu.toFixed(2)} %`, "0.4 %"),
       ...(cost.others === null
@@ -150,7 +153,10 @@ async function footprint(): Promise<readonly Row[]> {
       rowOf("startup time, sidecar", starts.sidecar, "ms", "400 ms"),
       rowOf("startup time, bare node:http", starts.bare, "ms", ""),
     ];
-  });
+  };
+  if (main === undefined) return withGroup(measureGroup);
+  const rows = await withGroup(measureGroup, { main });
+  return rows.map((row) => ({ ...row, label: `${row.label}, on the baseline` }));
 }
 
 function idleCost(): Promise<readonly Row[]> {
@@ -216,6 +222,7 @@ async function main(): Promise<void> {
   }
   if (wants("leader")) rows.push(...(await leader()));
   if (wants("footprint")) rows.push(...(await footprint()));
+  if (wants("footprint") && values.baseline !== undefined) rows.push(...(await footprint(values.baseline)));
   if (wants("idle")) rows.push(...(await idleCost()));
   if (wants("members")) rows.push(...(await members()));
   if (wants("processes")) rows.push(...(await processes()));
