@@ -101,7 +101,7 @@ describe("set-owner", () => {
     expect(owned.get("charts/tenure/values.yaml")).toContain("repository: ghcr.io/some-org/tenure\n");
     expect(owned.get("src/cli/inject/default-group.json")).toContain('"image": "ghcr.io/some-org/tenure:');
     const quickStart = owned.get("docs/getting-started/quick-start.md");
-    expect(quickStart).toContain("helm install shop oci://ghcr.io/some-org/charts/tenure --version ");
+    expect(quickStart).toContain("helm install demo oci://ghcr.io/some-org/charts/tenure --version ");
   });
 
   it("gives every package the address of its source", () => {
