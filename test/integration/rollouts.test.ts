@@ -435,6 +435,12 @@ describe("a trial", () => {
     expect([cluster.verdicts("v2"), cluster.drains("trial")]).toEqual([["proven"], 2]);
   });
 
+  it("is held at most three times for a crashing poller whose every process has the same ID", async () => {
+    const cluster = await failedRollout(2, { ...CRASHING, kind: "reconnecting poller", hasFixedId: true });
+    await cluster.run(300_000);
+    expect([cluster.serving, cluster.verdicts("v2"), cluster.drains("trial")]).toEqual(["v1", ["failed"], 3]);
+  });
+
   it("does not fail if a controller exits after losing its lease, while its pod has the next tenure", async () => {
     const cluster = await runningTrial({ ...V2, kind: "library", exitsOnLoss: true });
     const pod = cluster.leader;
