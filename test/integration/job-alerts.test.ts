@@ -154,6 +154,24 @@ describe("a job that no pod has started for an hour", () => {
     expect(await watched.alertsAt(DAY_MS + 2 * HOUR_MS)).toEqual([]);
   });
 
+  it("raises none between its resumption and the next poll of a pod", async () => {
+    const watched = await Watched.start(2, { maxDelayMs: 12 * HOUR_MS });
+    const { scheduled } = watched;
+    const setPaused = async (isPaused: boolean): Promise<void> => {
+      const command = scheduled.jobs(0).steering.setPaused("report", isPaused);
+      await scheduled.world.run(SETTLE_MS);
+      await command;
+    };
+    await watched.alertsAt(0);
+    await setPaused(true);
+    expect(await watched.alertsAt(DAY_MS + 2 * HOUR_MS)).toEqual(["report paused"]);
+
+    watched.stopCallers();
+    await setPaused(false);
+    expect(await watched.alertsAt(DAY_MS + 2 * HOUR_MS + MINUTE_MS)).toEqual([]);
+    expect(await watched.alertsAt(DAY_MS + 2 * HOUR_MS + 3 * MINUTE_MS)).toEqual(["report overdue"]);
+  });
+
   it("raises none in the first ten minutes after a start from zero", async () => {
     const watched = await Watched.start(1, {});
     await watched.alertsAt(0);

@@ -3,8 +3,8 @@ import { awaitsAttempt } from "../../core/job-records/attempts.ts";
 import { hasNextDue } from "../../core/job-records/next-due.ts";
 import { isBlank, type JobRecord } from "../../core/job-records/table.ts";
 import type { JobFailure } from "./api.ts";
-import type { Calendar } from "./schedule/plan.ts";
-import { isWholeMinute } from "./schedule/due.ts";
+import { type Calendar, MAX_WAIT_MS } from "./schedule/plan.ts";
+import { isExtraDue } from "./schedule/due.ts";
 import { failureOf, missesOf, statusOf } from "./status.ts";
 
 /** Long enough for a notification, and for a flaky job to raise one alert instead of many. */
@@ -72,10 +72,10 @@ export function isRepaired(record: JobRecord, dueTimes: readonly number[] | null
   return isBlank(record) || dueTimes?.every(isMadeUp) === true;
 }
 
-/** For a job that ignores its date, a successful extra run is the rerun. */
+/** For a job that ignores its date, a successful extra run is the rerun. Only a request can start such a run. */
 function isFollowedByExtraRun(record: JobRecord, dueAt: number): boolean {
-  const requestedAt = record.request?.dueAt ?? -1;
-  return requestedAt > dueAt && !isWholeMinute(requestedAt) && hasSucceeded(record, requestedAt);
+  if (record.request === undefined) return false;
+  return successesOf(record).some((each) => each.dueAt > dueAt && isExtraDue(each.dueAt));
 }
 
 function hasSucceeded(record: JobRecord, dueAt: number): boolean {
@@ -90,5 +90,7 @@ export function mayBeOverdue(record: JobRecord, now: number): boolean {
 /** Whether a run has been due for an hour, and no pod has started it or reported it as missed. */
 export function isOverdue(record: JobRecord, calendar: Calendar | undefined, now: number): boolean {
   const { state, owedAt = now } = statusOf(record, false, calendar, now);
-  return state === "overdue" && owedAt + ATTENTION_MS < now;
+  // The pods learn of a resumption with their next poll.
+  const isResuming = Math.abs(now - (record.pause?.changedAt ?? -Infinity)) < 2 * MAX_WAIT_MS;
+  return state === "overdue" && owedAt + ATTENTION_MS < now && !isResuming;
 }

@@ -65,6 +65,17 @@ describe("a job whose last run has succeeded", () => {
     expect(attentionOf({ ...record, ...nextNight }, 11 * DAY_MS, () => calendarOf("0 0 * * *", "UTC"))).toBeNull();
   });
 
+  it("needs no attention after an extra run, although an operator has requested another since", () => {
+    const extra = { run: 10, dueAt: 9 * DAY_MS + 1_000, state: "succeeded" } as const;
+    const occurrences = [{ run: 9, dueAt: 9 * DAY_MS, state: "failed" } as const, extra];
+    const record = recordOf([], { ...extra, startedAt: extra.dueAt, durationMs: 0, occurrences });
+    const now = extra.dueAt + HOUR_MS / 2;
+    const request = { dueAt: now, afterRun: 10, until: now + 90_000, isForced: false };
+
+    expect(attentionOf({ ...record, request }, now)).toBeNull();
+    expect(attentionOf(record, now), "a run of another scheduler").toBe("failed");
+  });
+
   it("has repaired only the occurrences that have succeeded, until it is forgotten", () => {
     const record = recordOf(["failed", "succeeded"]);
     const spans = [[10 * DAY_MS], [9 * DAY_MS, 10 * DAY_MS], null];
