@@ -68,7 +68,10 @@ function successesOf({ occurrences }: JobRecord): JobRecord["occurrences"] {
 
 /** Whether an operator has made up for these occurrences, or has deleted the record. No rerun repairs a null. */
 export function isRepaired(record: JobRecord, dueTimes: readonly number[] | null): boolean {
-  const isMadeUp = (dueAt: number): boolean => hasSucceeded(record, dueAt) || isFollowedByExtraRun(record, dueAt);
+  // An extra run counts only as the latest request, because an earlier one may precede a failed backfill.
+  const requestedAt = record.request?.dueAt ?? -1;
+  const extraAt = isExtraDue(requestedAt) && hasSucceeded(record, requestedAt) ? requestedAt : -Infinity;
+  const isMadeUp = (dueAt: number): boolean => hasSucceeded(record, dueAt) || extraAt > dueAt;
   return isBlank(record) || dueTimes?.every(isMadeUp) === true;
 }
 

@@ -76,6 +76,13 @@ describe("a job whose last run has succeeded", () => {
     expect(attentionOf(record, now), "a run of another scheduler").toBe("failed");
   });
 
+  it("has not repaired a failed backfill by an extra run that preceded it", () => {
+    const backfill = { run: 11, dueAt: 9 * DAY_MS, state: "failed" } as const;
+    const occurrences = [backfill, { run: 10, dueAt: 10 * DAY_MS + 1_000, state: "succeeded" } as const];
+    const request = { dueAt: backfill.dueAt, afterRun: 10, until: 0, isForced: false };
+    expect(isRepaired(recordOf([], { ...backfill, occurrences, request }), [backfill.dueAt])).toBe(false);
+  });
+
   it("has repaired only the occurrences that have succeeded, until it is forgotten", () => {
     const record = recordOf(["failed", "succeeded"]);
     const spans = [[10 * DAY_MS], [9 * DAY_MS, 10 * DAY_MS], null];
