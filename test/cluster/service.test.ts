@@ -40,14 +40,15 @@ describe.skipIf(reason !== null)(`examples/service${reason === null ? "" : ` (${
   const defer = cleanUpAfterAll();
   const database = new ServiceDatabase();
   let namespace: Namespace;
-  let clone: string;
+  /** Contains the clone, and the copy of the chart. */
+  let folder: string;
 
   /** Runs lines of the page's commands with the image of a release. */
   function follow(commands: string, release: number, timeoutFlag = TIMEOUT_FLAG): Promise<void> {
     const [repository, tag] = IMAGE.split(/:(?=[^/]*$)/u);
     const images = `--set=image=shop:${release},tenure.image.repository=${repository},tenure.image.tag=${tag}`;
     const options = `${images} '--set=schedule=* * * * *' ${timeoutFlag}`;
-    return namespace.shell(commands.replace(/--timeout \w+/u, options), clone);
+    return namespace.shell(commands.replace(/--timeout \w+/u, options), folder);
   }
 
   const deploy = (release: number, timeoutFlag?: string): Promise<void> => follow(UPGRADE, release, timeoutFlag);
@@ -88,7 +89,8 @@ describe.skipIf(reason !== null)(`examples/service${reason === null ? "" : ` (${
   beforeAll(async () => {
     const directory = await createTemporaryDirectory();
     defer(() => directory.remove());
-    clone = directory.path;
+    folder = directory.path;
+    const clone = join(folder, "tenure");
     for (const path of ["examples/service", "charts/tenure"]) {
       cpSync(join(ROOT, path), join(clone, path), { recursive: true });
     }
@@ -103,7 +105,8 @@ describe.skipIf(reason !== null)(`examples/service${reason === null ? "" : ` (${
     // A busy task would keep its pod for half an hour.
     defer(() => database.tasks.forEach((task) => (task.isBusy = false)));
 
-    await follow(INSTALL.replace(/postgres:\S+/u, url).replace("dependency update", "$& --skip-refresh"), 1);
+    await namespace.shell(recipe("copy", PAGE).replace("dependency update", "$& --skip-refresh"), clone);
+    await follow(INSTALL.replace(/postgres:\S+/u, url), 1);
     database.slow.add("report");
     const address = await namespace.kubectl("get", "service", "shop-web", "-o=jsonpath={.spec.clusterIP}");
     await namespace.start("client", [`http://${address}/order`, "200"]);
