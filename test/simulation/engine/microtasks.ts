@@ -15,8 +15,8 @@ function checkpoint(): () => void {
   const found: unknown = runInThisContext("() => %PerformMicrotaskCheckpoint()");
   assert(typeof found === "function", "V8 must provide a microtask checkpoint");
   const run = found as () => void;
-  // The function is compiled on its first call, which must happen while the flag is set.
-  run();
+  // Only this flag lets V8 compile the function. The intrinsic does so, and keeps V8 from discarding the idle bytecode.
+  (runInThisContext("(f) => %PrepareFunctionForOptimization(f)") as (f: () => void) => void)(run);
   setFlagsFromString("--no-allow-natives-syntax");
   return run;
 }
