@@ -220,8 +220,10 @@ describe.skipIf(skipReason !== null)(`the permissions in SECURITY.md${skipReason
     const released = join(directory, namespace);
     cpSync(created, released, { recursive: true });
     useLastRelease(released);
-    server.helm(namespace, "install", "app", released);
-    server.helm(namespace, "upgrade", "app", created);
+    // The last release's installation page had this value, and the upgrade step says to keep it.
+    const name = "--set=tenure.nameOverride=shop-tenure";
+    server.helm(namespace, "install", "app", released, name);
+    server.helm(namespace, "upgrade", "app", created, name);
     server.helm(namespace, "uninstall", "app");
 
     await expect.poll(() => permissionsOf("app-shop", namespace)).toEqual(ELECTION);
