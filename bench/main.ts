@@ -126,7 +126,7 @@ function leader(): Promise<readonly Row[]> {
   return measureLeaderCost(quick ? 5 : 15, values.baseline);
 }
 
-async function footprint(main?: string): Promise<readonly Row[]> {
+async function footprint(baseline?: string): Promise<readonly Row[]> {
   const measureGroup = async (group: LocalGroup): Promise<readonly Row[]> => {
     log("resource usage of an idle group after polls, probes and scrapes …");
     const measure = (others: readonly number[]): Promise<Footprint> =>
@@ -154,8 +154,8 @@ async function footprint(main?: string): Promise<readonly Row[]> {
       rowOf("startup time, bare node:http", starts.bare, "ms", ""),
     ];
   };
-  if (main === undefined) return withGroup(measureGroup);
-  const rows = await withGroup(measureGroup, { main });
+  if (baseline === undefined) return withGroup(measureGroup);
+  const rows = await withGroup(measureGroup, { main: baseline });
   return rows.map((row) => ({ ...row, label: `${row.label}, on the baseline` }));
 }
 

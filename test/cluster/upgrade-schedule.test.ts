@@ -39,8 +39,9 @@ const operate = ({ namespace }: Group, command: "pause" | "resume"): Promise<str
 function untilPaused({ namespace }: Group): Promise<JobStatus> {
   const pausedStatus = async (): Promise<JobStatus> => {
     const { statuses } = (await namespace.get("app-0", "/jobs")) as JobListResponse;
-    expect(statuses).toMatchObject([{ name: "report", state: "paused", pausedAt: expect.any(Number) }]);
-    return present(statuses[0], "a status");
+    expect(statuses).toMatchObject([{ name: "report", state: "paused" }]);
+    expect(statuses?.[0]?.pausedAt).toBeTypeOf("number");
+    return present(statuses?.[0], "a status");
   };
   return waitFor(pausedStatus, CLUSTER_TIMEOUT_MS, 1_000);
 }
