@@ -68,11 +68,14 @@ function successesOf({ occurrences }: JobRecord): JobRecord["occurrences"] {
 
 /** Whether an operator has made up for these occurrences, or has deleted the record. No rerun repairs a null. */
 export function isRepaired(record: JobRecord, dueTimes: readonly number[] | null): boolean {
-  // An extra run counts only as the latest request, because an earlier one may precede a failed backfill.
-  const requestedAt = record.request?.dueAt ?? -1;
-  const extraAt = isExtraDue(requestedAt) && hasSucceeded(record, requestedAt) ? requestedAt : -Infinity;
-  const isMadeUp = (dueAt: number): boolean => hasSucceeded(record, dueAt) || extraAt > dueAt;
+  const isMadeUp = (dueAt: number): boolean => hasSucceeded(record, dueAt) || isCoveredByLastRequest(record, dueAt);
   return isBlank(record) || dueTimes?.every(isMadeUp) === true;
+}
+
+/** Whether the last request was for an extra run that has succeeded. An earlier one may precede a failed backfill. */
+function isCoveredByLastRequest(record: JobRecord, dueAt: number): boolean {
+  const requestedAt = record.request?.dueAt ?? -1;
+  return requestedAt > dueAt && isExtraDue(requestedAt) && hasSucceeded(record, requestedAt);
 }
 
 /** For a job that ignores its date, a successful extra run is the rerun. Only a request can start such a run. */
