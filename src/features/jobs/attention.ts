@@ -56,8 +56,9 @@ function isOpen(record: JobRecord, dueAt: number, foundAt: number, now: number):
   const next = successes.find((each) => each.dueAt > dueAt);
   if (next === undefined || isFollowedByExtraRun(record, dueAt)) return false;
 
-  // Only the last run has its end in the record. A backfill must not bring back the alert of an older date.
-  const isLatest = next.run === record.run && next === successes.at(-1);
+  // Only the last run has its end in the record. A backfill or a repetition must not bring back an older date's alert.
+  const isRepeated = record.request?.isForced === true && record.request.dueAt === next.dueAt;
+  const isLatest = next.run === record.run && next === successes.at(-1) && !isRepeated;
   const succeededAt = isLatest ? record.startedAt + (record.durationMs ?? 0) : next.dueAt;
   return Math.abs(now - Math.max(succeededAt, foundAt)) < ATTENTION_MS;
 }

@@ -76,6 +76,15 @@ describe("a job whose last run has succeeded", () => {
     expect(attentionOf(record, now), "a run of another scheduler").toBe("failed");
   });
 
+  it("needs no attention again when an operator repeats the success that ended an alert", () => {
+    const now = 10 * DAY_MS + 12 * HOUR_MS;
+    const request = { dueAt: 10 * DAY_MS, afterRun: 9, until: now + 90_000, isForced: true };
+    const record = recordOf(["failed", "succeeded"], { startedAt: now, durationMs: 0 });
+
+    expect(attentionOf({ ...record, request }, now)).toBeNull();
+    expect(attentionOf(record, now), "a first success that is late").toBe("failed");
+  });
+
   it("has not repaired a failed backfill by an extra run that preceded it", () => {
     const backfill = { run: 11, dueAt: 9 * DAY_MS, state: "failed" } as const;
     const occurrences = [backfill, { run: 10, dueAt: 10 * DAY_MS + 1_000, state: "succeeded" } as const];
