@@ -278,8 +278,10 @@ describe.skipIf(reason !== null)(`verified rollouts${reason === null ? "" : ` ($
         expect(failedAgain.flatMap(({ pods }) => pods)).toHaveLength(failedPods);
       };
       await waitFor(hasReplacements, CLUSTER_TIMEOUT_MS, POLL_MS);
+      // A failed startup probe both times out the trial and stops the program, and either can end the tenure.
+      const ending: unknown = expect.toBeOneOf(["failure", "trial_failed"]);
       const hasReturned = async (): Promise<void> =>
-        expect((await app.causesAfter(stalled)).slice(-2)).toEqual(["trial", "failure"]);
+        expect((await app.causesAfter(stalled)).slice(-2)).toEqual(["trial", ending]);
       await waitFor(hasReturned, CLUSTER_TIMEOUT_MS, POLL_MS);
       expect((await app.causesAfter(stalled)).filter((cause) => cause === "trial")).toHaveLength(1);
     }));
