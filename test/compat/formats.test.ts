@@ -158,13 +158,18 @@ describe.each(["file", "object"])("a group lease as %s", (form) => {
     const record = await readLease(fixture);
     expect(tokenBaseAfter([record], 0)).toBeGreaterThan(observedIn(fixture).token);
     expect(record.isReleased).toBe(/released|guarded/u.test(fixture));
-    if (!fixture.includes("marks")) expectObservedJobs(record.jobs ?? [], fixture);
+    if (!/marks|running/u.test(fixture)) expectObservedJobs(record.jobs ?? [], fixture);
   });
 
   it.each(fixtures.filter((name) => name.includes("marks")))("%s has only the paused schedule", async (fixture) => {
     const { jobs = [], omitted } = (await readLease(fixture)).jobsCopy ?? {};
     expect([listJobs(jobs), omitted]).toMatchObject([observedIn(fixture).jobs.slice(-1), 0]);
     expectPause(jobs);
+  });
+
+  it.each(fixtures.filter((name) => name.includes("running")))("%s has another scheduler's run", async (fixture) => {
+    const { jobs = [] } = (await readLease(fixture)).jobsCopy ?? {};
+    expect(listJobs(jobs)).toMatchObject(observedIn(fixture).jobs.slice(-2));
   });
 
   it("0.18.0-schedule-released has the next due time of a schedule", async () => {

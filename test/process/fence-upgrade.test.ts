@@ -6,7 +6,7 @@ import { expect, it, onTestFinished, type TestContext } from "vitest";
 import { Fence, type Hold } from "../../clients/typescript/src/index.ts";
 import { missingPostgres, Postgres } from "./support/postgres.ts";
 
-const RELEASES = ["0.9.0", "0.10.0", "0.11.0", "0.19.0"] as const;
+const RELEASES = ["0.9.0", "0.10.0", "0.11.0", "0.19.0", "0.20.0"] as const;
 const HANDOVERS = 120;
 const read = (path: string): string => readFileSync(join(import.meta.dirname, path), "utf8");
 

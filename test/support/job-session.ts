@@ -12,7 +12,9 @@ export const HOUR_MS = 3_600_000;
 let lastId = 0;
 
 /** Resolves to "started", the reason of the denial, or the code of the error. */
-export type RunJob = (name: string, job?: Partial<JobRun>, outcome?: ReleaseMessage["outcome"]) => Promise<string>;
+export type RunJob = (name: string, job?: Partial<JobRun>, outcome?: Outcome) => Promise<string>;
+/** A job with the outcome "running" lasts as long as the session. */
+type Outcome = ReleaseMessage["outcome"] | "running";
 
 /** The session ends with the sidecar. */
 export async function openJobSession({ ports }: Sidecar): Promise<RunJob> {
@@ -30,7 +32,8 @@ export async function openJobSession({ ports }: Sidecar): Promise<RunJob> {
   lines.on("close", () => socket.destroy());
   lines.on("line", (line) => {
     const event = JSON.parse(line) as SessionEvent;
-    if (event.event === "granted") send({ op: "release", id: event.id, outcome: outcomes.get(event.id) });
+    if (event.event === "granted" && outcomes.get(event.id) !== "running")
+      send({ op: "release", id: event.id, outcome: outcomes.get(event.id) });
     if (event.event === "granted") waiting.get(event.id)?.("started");
     else if (event.event === "denied") waiting.get(event.id)?.(event.reason);
     else if (event.event === "error") waiting.get(event.id)?.(event.code);

@@ -1,6 +1,6 @@
 /**
- * Writes the fixtures of a release: `record-formats.ts PROGRAM PREFIX` creates PREFIX-disk, and PREFIX-released and
- * PREFIX-marks in both forms. scripts/release/record.ts runs this program.
+ * Writes the fixtures of a release: `record-formats.ts PROGRAM PREFIX` creates PREFIX-disk, and PREFIX-released,
+ * PREFIX-marks and PREFIX-running in both forms. scripts/release/record.ts runs this program.
  */
 import { present } from "../../../src/base/assert.ts";
 import { DATA, LEASE_DIRECTORY, LEASE_OBJECT } from "./fixture.ts";
@@ -53,5 +53,10 @@ for (const [lease, suffix] of [
   await record(lease, 1, async (recording) => {
     await recording.observeToken();
     await recording.save(`${prefix}-marks-${suffix}`, lease);
+  });
+  await record(lease, 1, async (recording) => {
+    await recording.observeToken();
+    await recording.startJob("mailing");
+    await recording.save(`${prefix}-running-${suffix}`, lease);
   });
 }

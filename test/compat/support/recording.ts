@@ -1,6 +1,7 @@
 /** Runs a group of real sidecars, and saves what they have stored as a fixture. It does not import Vitest. */
 import { cp, mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
 import { assert } from "../../../src/base/assert.ts";
 import type { JobListResponse, JobPauseResponse, JobRun } from "../../../src/features/jobs/api.ts";
 import { openJobSession } from "../../support/job-session.ts";
@@ -19,6 +20,9 @@ import {
 } from "./fixture.ts";
 
 type Part = typeof DATA | typeof LEASE_DIRECTORY | typeof LEASE_OBJECT;
+
+/** A sole voter copies such a run into its Lease within a second. */
+const EARLY_RENEWAL_MS = 3_000;
 
 export class Recording {
   readonly group: LocalGroup;
@@ -65,6 +69,16 @@ export class Recording {
     }
     const job: ObservedJob = { name, dueAt, ...(listedOutcome !== null && { outcome: listedOutcome }) };
     this.#observed = { ...this.#observed, jobs: [...this.#observed.jobs, job] };
+  }
+
+  /** Starts a run of another scheduler, and leaves it running until the Lease has been written again. */
+  async startJob(name: string): Promise<void> {
+    const run = await openJobSession(await this.group.holder());
+    const dueAt = Math.floor(Date.now() / 60_000) * 60_000;
+    assert((await run(name, { dueAt }, "running")) === "started", "the job must start");
+
+    await delay(EARLY_RENEWAL_MS);
+    this.#observed = { ...this.#observed, jobs: [...this.#observed.jobs, { name, dueAt, outcome: "running" }] };
   }
 
   async runScheduledJob(name: string): Promise<void> {
