@@ -35,5 +35,5 @@ body:
     attributes:
       label: Versions
       description: Give the tenure version, and the Kubernetes version and provider.
-      placeholder: tenure 0.20.0, Kubernetes 1.34 on EKS
+      placeholder: tenure 0.21.0, Kubernetes 1.34 on EKS
     validations: { required: true }

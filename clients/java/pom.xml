@@ -5,7 +5,7 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>com.example.tenure</groupId>
   <artifactId>tenure-java</artifactId>
-  <version>0.20.0</version>
+  <version>0.21.0</version>
   <packaging>pom</packaging>
   <modules>
     <module>client</module>

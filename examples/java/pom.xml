@@ -27,7 +27,7 @@
     <dependency>
       <groupId>com.example.tenure</groupId>
       <artifactId>tenure-spring</artifactId>
-      <version>0.20.0</version>
+      <version>0.21.0</version>
     </dependency>
   </dependencies>
   <build>

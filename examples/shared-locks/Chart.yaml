@@ -4,5 +4,5 @@ description: A web Deployment, a worker Deployment, a CronJob and a database mig
 version: 1.0.0
 dependencies:
   - name: tenure
-    version: 0.20.0
+    version: 0.21.0
     repository: file://../../charts/tenure

@@ -25,7 +25,7 @@ spec:
         seccompProfile: { type: RuntimeDefault }
       containers:
         - name: worker
-          image: tenure:0.20.0 # used only for its Node.js runtime
+          image: tenure:0.21.0 # used only for its Node.js runtime
           command: [node, /opt/worker/worker.mjs] # polls http://127.0.0.1:4040/leader
           securityContext:
             allowPrivilegeEscalation: false

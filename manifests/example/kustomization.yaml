@@ -13,4 +13,4 @@ namespace: worker
 # `newName` selects the repository from which the nodes pull the image.
 images:
   - name: tenure
-    newTag: 0.20.0
+    newTag: 0.21.0

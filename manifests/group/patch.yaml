@@ -14,7 +14,7 @@ spec:
     spec:
       initContainers:
         - name: tenure
-          image: tenure:0.20.0
+          image: tenure:0.21.0
           imagePullPolicy: IfNotPresent
           restartPolicy: Always # a native sidecar, which starts before the application and stops after it
           env:

@@ -175,7 +175,7 @@ describe("the sidecar", () => {
     expect(at(spec, "initContainers")).toHaveLength(1);
     expect(at(spec, "initContainers", 0)).toMatchObject({
       name: "tenure",
-      image: "tenure:0.20.0",
+      image: "tenure:0.21.0",
       restartPolicy: "Always",
       startupProbe: {
         httpGet: { path: "/readyz?wait&recovering", port: "ops" },

@@ -4,7 +4,7 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>com.example.tenure</groupId>
   <artifactId>tenure-client</artifactId>
-  <version>0.20.0</version>
+  <version>0.21.0</version>
   <name>tenure client</name>
   <description>Distributed locks, leader election and scheduled jobs with the tenure sidecar</description>
   <licenses>

@@ -4,7 +4,7 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>com.example.tenure</groupId>
   <artifactId>shedlock-provider-tenure</artifactId>
-  <version>0.20.0</version>
+  <version>0.21.0</version>
   <name>ShedLock provider for tenure</name>
   <description>A ShedLock lock provider that uses the tenure sidecar instead of a database</description>
   <licenses>

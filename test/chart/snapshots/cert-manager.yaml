@@ -9,8 +9,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.20.0
-    helm.sh/chart: tenure-0.20.0
+    app.kubernetes.io/version: 0.21.0
+    helm.sh/chart: tenure-0.21.0
 spec:
   maxUnavailable: 1
   selector:
@@ -31,8 +31,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.20.0
-    helm.sh/chart: tenure-0.20.0
+    app.kubernetes.io/version: 0.21.0
+    helm.sh/chart: tenure-0.21.0
     tenure/group: app
   annotations:
     helm.sh/resource-policy: keep
@@ -50,8 +50,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.20.0
-    helm.sh/chart: tenure-0.20.0
+    app.kubernetes.io/version: 0.21.0
+    helm.sh/chart: tenure-0.21.0
   annotations:
     kustomize.toolkit.fluxcd.io/substitute: disabled # Flux cannot parse the template strings
 data:
@@ -67,8 +67,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.20.0
-    helm.sh/chart: tenure-0.20.0
+    app.kubernetes.io/version: 0.21.0
+    helm.sh/chart: tenure-0.21.0
     tenure/group: app
   annotations:
     helm.sh/resource-policy: keep
@@ -92,8 +92,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.20.0
-    helm.sh/chart: tenure-0.20.0
+    app.kubernetes.io/version: 0.21.0
+    helm.sh/chart: tenure-0.21.0
     tenure/group: app
   annotations:
     helm.sh/resource-policy: keep
@@ -114,8 +114,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.20.0
-    helm.sh/chart: tenure-0.20.0
+    app.kubernetes.io/version: 0.21.0
+    helm.sh/chart: tenure-0.21.0
     tenure/group: app
 spec:
   type: ClusterIP
@@ -139,8 +139,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.20.0
-    helm.sh/chart: tenure-0.20.0
+    app.kubernetes.io/version: 0.21.0
+    helm.sh/chart: tenure-0.21.0
 spec:
   serviceName: "app-peers"
   podManagementPolicy: Parallel
@@ -174,7 +174,7 @@ spec:
           type: RuntimeDefault
       initContainers:
         - name: tenure
-          image: "tenure:0.20.0"
+          image: "tenure:0.21.0"
           imagePullPolicy: IfNotPresent
           resources:
             limits:
@@ -261,7 +261,7 @@ spec:
           restartPolicy: Always
       containers:
         - name: app
-          image: "tenure:0.20.0"
+          image: "tenure:0.21.0"
           imagePullPolicy: IfNotPresent
           command: [node, /opt/worker/worker.mjs]
           env:
@@ -329,8 +329,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.20.0
-    helm.sh/chart: tenure-0.20.0
+    app.kubernetes.io/version: 0.21.0
+    helm.sh/chart: tenure-0.21.0
 spec:
   isCA: true
   commonName: tenure peers CA
@@ -351,8 +351,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.20.0
-    helm.sh/chart: tenure-0.20.0
+    app.kubernetes.io/version: 0.21.0
+    helm.sh/chart: tenure-0.21.0
 spec:
   secretName: "app-peers-tls"
   # Flagger would give the serving pods a copy of the Secret, which misses a renewal.
@@ -380,8 +380,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.20.0
-    helm.sh/chart: tenure-0.20.0
+    app.kubernetes.io/version: 0.21.0
+    helm.sh/chart: tenure-0.21.0
 spec:
   selfSigned: {}
 ---
@@ -395,8 +395,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.20.0
-    helm.sh/chart: tenure-0.20.0
+    app.kubernetes.io/version: 0.21.0
+    helm.sh/chart: tenure-0.21.0
 spec:
   ca: { secretName: app-peers-issuer }
 ---
@@ -410,8 +410,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.20.0
-    helm.sh/chart: tenure-0.20.0
+    app.kubernetes.io/version: 0.21.0
+    helm.sh/chart: tenure-0.21.0
   annotations:
     helm.sh/hook: test
     helm.sh/hook-weight: "-1"
@@ -430,8 +430,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.20.0
-    helm.sh/chart: tenure-0.20.0
+    app.kubernetes.io/version: 0.21.0
+    helm.sh/chart: tenure-0.21.0
     sidecar.istio.io/inject: "false"
     tenure/test: app
   annotations:
@@ -444,7 +444,7 @@ spec:
   enableServiceLinks: false
   containers:
     - name: holder
-      image: "tenure:0.20.0"
+      image: "tenure:0.21.0"
       imagePullPolicy: IfNotPresent
       resources:
         limits:

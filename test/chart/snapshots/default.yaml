@@ -9,8 +9,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.20.0
-    helm.sh/chart: tenure-0.20.0
+    app.kubernetes.io/version: 0.21.0
+    helm.sh/chart: tenure-0.21.0
 spec:
   maxUnavailable: 1
   selector:
@@ -31,8 +31,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.20.0
-    helm.sh/chart: tenure-0.20.0
+    app.kubernetes.io/version: 0.21.0
+    helm.sh/chart: tenure-0.21.0
 automountServiceAccountToken: false
 ---
 # Source: tenure/templates/rights.yaml
@@ -45,8 +45,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.20.0
-    helm.sh/chart: tenure-0.20.0
+    app.kubernetes.io/version: 0.21.0
+    helm.sh/chart: tenure-0.21.0
     tenure/group: app
   annotations:
     helm.sh/resource-policy: keep
@@ -64,8 +64,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.20.0
-    helm.sh/chart: tenure-0.20.0
+    app.kubernetes.io/version: 0.21.0
+    helm.sh/chart: tenure-0.21.0
   annotations:
     kustomize.toolkit.fluxcd.io/substitute: disabled # Flux cannot parse the template strings
 data:
@@ -81,8 +81,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.20.0
-    helm.sh/chart: tenure-0.20.0
+    app.kubernetes.io/version: 0.21.0
+    helm.sh/chart: tenure-0.21.0
 rules:
   # RBAC cannot restrict `create` to a resource name.
   - { apiGroups: [""], resources: [secrets], verbs: [create] }
@@ -98,8 +98,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.20.0
-    helm.sh/chart: tenure-0.20.0
+    app.kubernetes.io/version: 0.21.0
+    helm.sh/chart: tenure-0.21.0
     tenure/group: app
   annotations:
     helm.sh/resource-policy: keep
@@ -123,8 +123,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.20.0
-    helm.sh/chart: tenure-0.20.0
+    app.kubernetes.io/version: 0.21.0
+    helm.sh/chart: tenure-0.21.0
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: app-certs }
 subjects:
   - { kind: ServiceAccount, name: app-certs, namespace: "default" }
@@ -139,8 +139,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.20.0
-    helm.sh/chart: tenure-0.20.0
+    app.kubernetes.io/version: 0.21.0
+    helm.sh/chart: tenure-0.21.0
     tenure/group: app
   annotations:
     helm.sh/resource-policy: keep
@@ -161,8 +161,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.20.0
-    helm.sh/chart: tenure-0.20.0
+    app.kubernetes.io/version: 0.21.0
+    helm.sh/chart: tenure-0.21.0
     tenure/group: app
 spec:
   type: ClusterIP
@@ -186,8 +186,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.20.0
-    helm.sh/chart: tenure-0.20.0
+    app.kubernetes.io/version: 0.21.0
+    helm.sh/chart: tenure-0.21.0
 spec:
   serviceName: "app-peers"
   podManagementPolicy: Parallel
@@ -221,7 +221,7 @@ spec:
           type: RuntimeDefault
       initContainers:
         - name: tenure
-          image: "tenure:0.20.0"
+          image: "tenure:0.21.0"
           imagePullPolicy: IfNotPresent
           resources:
             limits:
@@ -308,7 +308,7 @@ spec:
           restartPolicy: Always
       containers:
         - name: app
-          image: "tenure:0.20.0"
+          image: "tenure:0.21.0"
           imagePullPolicy: IfNotPresent
           command: [node, /opt/worker/worker.mjs]
           env:
@@ -376,8 +376,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.20.0
-    helm.sh/chart: tenure-0.20.0
+    app.kubernetes.io/version: 0.21.0
+    helm.sh/chart: tenure-0.21.0
     tenure/certificates: app
   annotations:
     # Unless Argo CD prunes, the Job of the previous version remains.
@@ -404,7 +404,7 @@ spec:
       enableServiceLinks: false
       containers:
         - name: certificates
-          image: "tenure:0.20.0"
+          image: "tenure:0.21.0"
           imagePullPolicy: IfNotPresent
           resources:
             limits:
@@ -449,8 +449,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.20.0
-    helm.sh/chart: tenure-0.20.0
+    app.kubernetes.io/version: 0.21.0
+    helm.sh/chart: tenure-0.21.0
 spec:
   schedule: "0 3 17 1,7 *"
   concurrencyPolicy: Forbid
@@ -474,7 +474,7 @@ spec:
           enableServiceLinks: false
           containers:
             - name: certificates
-              image: "tenure:0.20.0"
+              image: "tenure:0.21.0"
               imagePullPolicy: IfNotPresent
               resources:
                 limits:
@@ -520,8 +520,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.20.0
-    helm.sh/chart: tenure-0.20.0
+    app.kubernetes.io/version: 0.21.0
+    helm.sh/chart: tenure-0.21.0
   annotations:
     helm.sh/hook: test
     helm.sh/hook-weight: "-1"
@@ -540,8 +540,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.20.0
-    helm.sh/chart: tenure-0.20.0
+    app.kubernetes.io/version: 0.21.0
+    helm.sh/chart: tenure-0.21.0
     sidecar.istio.io/inject: "false"
     tenure/test: app
   annotations:
@@ -554,7 +554,7 @@ spec:
   enableServiceLinks: false
   containers:
     - name: holder
-      image: "tenure:0.20.0"
+      image: "tenure:0.21.0"
       imagePullPolicy: IfNotPresent
       resources:
         limits:

@@ -20,7 +20,7 @@ from ._schedule import schedule, schedule_async
 from ._scheduler import Scheduler
 from ._stopping import stop
 
-__version__ = "0.20.0"
+__version__ = "0.21.0"
 __all__ = [
     "AsyncHold",
     "Election",
