@@ -61,6 +61,7 @@ describe("the lease that is recommended for a singleton", () => {
   const advice = `lease.duration=${singletonLease()}`;
   const install = (...options: readonly string[]): string =>
     runHelm(["install", "app", "charts/tenure", "--dry-run=client", ...options]).stdout;
+  const leaseOf = (output: string): unknown => /TENURE_LEASE_DURATION,?\s+value: "?(\w+)/u.exec(output)?.[1];
 
   it("is in every command of the singletons' pages", () => {
     const pages = /high-availability|admission-policy|examples\/kubernetes/u;
@@ -68,7 +69,7 @@ describe("the lease that is recommended for a singleton", () => {
     expect(installations.length).toBeGreaterThanOrEqual(4);
     for (const { command, options } of installations) {
       const output = install(...options);
-      expect(output, command).toContain(`TENURE_LEASE_DURATION, value: "${singletonLease()}"`);
+      expect(leaseOf(output), command).toBe(singletonLease());
       expect(output, command).not.toContain(advice);
     }
   });
@@ -77,12 +78,12 @@ describe("the lease that is recommended for a singleton", () => {
   it("is not imposed on a group with other workloads", () => {
     const singleton = "--set=workload.singleton=true,workload.image=a,workload.command={a}";
     const output = install(singleton, "--set=workloads.report.serviceAccount=report");
-    expect(output).toContain('TENURE_LEASE_DURATION, value: "2s"');
+    expect(leaseOf(output)).toBe("2s");
   });
 
   it("is in the chart's notes if a group that may run a singleton lacks it", () => {
     const output = install("--set=workload.singleton=true,workload.image=a,workload.command={a},lease.duration=2s");
-    expect(output).toContain('TENURE_LEASE_DURATION, value: "2s"');
+    expect(leaseOf(output)).toBe("2s");
     expect(output).toContain(`restarts the singleton. Set ${advice}.`);
     expect(install("--set=inject=true,serviceAccount.name=default,lease.duration=4999ms")).toContain(advice);
     expect(install()).not.toContain(advice);

@@ -38,7 +38,8 @@ describe("an empty key", () => {
       workload: { securityContext: null, podSecurityContext: null },
     };
     const spec = podSpecOf(render({ values }).get("StatefulSet"));
-    expect(spec).toMatchObject({ securityContext: null, containers: [{ securityContext: null }] });
+    expect(at(spec, "securityContext")).toBeNull();
+    expect(at(spec, "containers", 0)).not.toHaveProperty("securityContext");
     expect(at(spec, "initContainers", 0, "resources")).toEqual({ requests: { cpu: "50m", memory: "96Mi" } });
   });
 

@@ -65,9 +65,9 @@ describe("the chart", () => {
 
   it("passes the low-latency preset on to the sidecar", () => {
     const { stdout } = runHelm(["template", "app", CHART, "-f", join(CHART, "values-low-latency.yaml")]);
-    expect(stdout).toContain('{ name: TENURE_LEASE_DURATION, value: "550ms" }');
-    expect(stdout).toContain('{ name: TENURE_MAX_LEASE_STRETCH, value: "15" }');
-    expect(stdout).toContain('{ name: TENURE_RENEWAL_TIMEOUT, value: "4s" }');
+    expect(stdout).toMatch(/name: TENURE_LEASE_DURATION\s+value: "?550ms\b/u);
+    expect(stdout).toMatch(/name: TENURE_MAX_LEASE_STRETCH\s+value: "?15\b/u);
+    expect(stdout).toMatch(/name: TENURE_RENEWAL_TIMEOUT\s+value: "?4s\b/u);
   });
 
   it("prints the next steps in its notes", () => {

@@ -40,12 +40,12 @@ empty if the container starts something else.
 
 {{/*
 The --max-hold of a scheduled job in seconds, or 0 if it has none that can be read here. Prints nothing for any other
-container. The syntax is wider than that of clients/go/cmd/tenure-run/duration.go, which rejects the difference.
+container. The syntax is wider than that of clients/go/cmd/tenure-run/duration.go, which rejects the difference. Takes
+the container's options.
 */}}
 {{- define "tenure.maxHoldSeconds" -}}
-{{- $options := include "tenure.optionsOf" . | fromJson -}}
-{{- if $options.schedule -}}
-  {{- $text := get $options "max-hold" | default (list "") | last | trim | lower -}}
+{{- if .schedule -}}
+  {{- $text := get . "max-hold" | default (list "") | last | trim | lower -}}
   {{- $text = regexReplaceAll "^([0-9]+):([0-9]+):" $text "${1}h${2}m" -}}
   {{- $units := dict "" 1 "ms" 0.001 "mil" 0.001 "s" 1 "m" 60 "h" 3600 "d" 86400 "w" 604800 -}}
   {{- $seconds := 0.0 -}}

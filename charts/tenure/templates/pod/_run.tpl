@@ -14,24 +14,8 @@ volumeMounts:
   - { name: tenure-run, mountPath: /opt/tenure, readOnly: true }
 {{- end -}}
 
-{{/*
-The options of tenure-run for the chart's own workload, as a YAML list. The kubelet would probe standby pods too, where
-the program is not running, so tenure-run runs the probes instead.
-*/}}
+{{/* The options of tenure-run for the chart's own workload, as a YAML list. tenure.supplyRun adds the probes. */}}
 {{- define "tenure.runOptions" -}}
-{{- range $kind := list "startup" "liveness" "readiness" -}}
-{{- $name := printf "%sProbe" $kind -}}
-{{- with get $.Values.workload $name -}}
-{{- $probe := include "tenure.resolvePorts" (list $.Values.workload.ports (printf "workload.%s" $name) . "workload.ports") | fromJson -}}
-{{- if ne (len (pick $probe "exec" "httpGet" "tcpSocket" "grpc")) 1 -}}
-{{- fail (printf "workload.%s is %s: expected exactly one of exec, httpGet, tcpSocket and grpc" $name (toJson .)) -}}
-{{- end -}}
-{{- if and (ne $kind "readiness") (not $probe.terminationGracePeriodSeconds) -}}
-{{- $_ := set $probe "terminationGracePeriodSeconds" (max 1 $.Values.stopping.applicationSeconds) -}}
-{{- end }}
-- {{ include "tenure.jsonOption" (list (print $kind "-probe") $probe) | toJson }}
-{{- end -}}
-{{- end -}}
 {{- with .Values.workload.stopSignal }}
 - {{ printf "--stop-signal=%v" . | toJson }}
 {{- end -}}
@@ -45,11 +29,8 @@ the program is not running, so tenure-run runs the probes instead.
 - {{ include "tenure.jsonOption" (list (print $option "-hook") $hook) | toJson }}
 {{- end -}}
 {{- end -}}
-{{- with include "tenure.relayRoutes" . | fromYamlArray }}
-{{- range . }}
+{{- range include "tenure.relayRoutes" . | fromYamlArray }}
 - --relay={{ .from }}:{{ .to }}
-{{- end }}
-- --relay-peer-port={{ include "tenure.relayPeerPort" $ }}
 {{- end -}}
 {{- end -}}
 
