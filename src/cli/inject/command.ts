@@ -31,6 +31,10 @@ export function optionsOf(container: Container): Map<string, string[]> {
   return options;
 }
 
+export function usesNamedLock(container: Container): boolean {
+  return optionsOf(container).has("lock");
+}
+
 export function isScheduled(container: Container): boolean {
   return optionsOf(container).has("schedule");
 }
