@@ -15,6 +15,9 @@ const (
 	// backlogTime is how long a program may be too busy for its liveness probe after the relay has delivered the
 	// connections that it held. It ends early when a later attempt passes.
 	backlogTime = 30 * time.Second
+	// maxLivenessWait bounds the wait for a liveness probe's first pass. A sound program may pass only after a long
+	// first task, and Helm waits five minutes by default.
+	maxLivenessWait = 3 * time.Minute
 )
 
 // health runs the probes during one run of the program.
@@ -26,6 +29,8 @@ type health struct {
 	isEarly bool
 	// setReady receives each change of readiness. The program is not ready initially.
 	setReady func(bool)
+	// setAlive, if not nil, is called once the liveness probe has passed, which is then tried before its initial delay.
+	setAlive func()
 	// lastBacklog returns when the program last received a connection that the relay had held.
 	lastBacklog func() time.Time
 	log         func(format string, values ...any)
@@ -50,6 +55,9 @@ func (h *health) watch(ctx context.Context) *probeFailure {
 		h.setReady(true)
 	}
 	if h.probes[liveness] != nil {
+		if h.setAlive != nil {
+			defer time.AfterFunc(maxLivenessWait, h.setAlive).Stop()
+		}
 		return h.runUntilFailure(ctx, liveness)
 	}
 	<-ctx.Done()
@@ -67,11 +75,15 @@ func (h *health) runUntilFailure(ctx context.Context, kind string) *probeFailure
 		if ctx.Err() != nil || err == nil && kind == startup {
 			return nil
 		}
+		if kind == liveness && h.setAlive != nil && (err == nil || errors.Is(err, errNotRun)) {
+			attempts.eagerAt = time.Time{}
+			h.setAlive()
+		}
 		if err == nil {
 			failures, failingSince, passedAt = 0, time.Time{}, attempts.began
 			continue
 		}
-		if failingSince.IsZero() {
+		if failingSince.IsZero() && (isCounted || kind == startup) {
 			failingSince = time.Now()
 		}
 		if !isCounted {
@@ -149,6 +161,8 @@ func (h *health) schedule(kind string) *schedule {
 		if h.isEarly {
 			s.eagerAt = time.Now()
 		}
+	} else if h.setAlive != nil {
+		s.eagerAt = time.Now()
 	}
 	return s
 }
@@ -175,7 +189,7 @@ func (s *schedule) next(ctx context.Context) (bool, error) {
 		s.passes = 0
 	}
 	hasPassed := err == nil && (!s.isEarly || s.passes >= p.SuccessThreshold)
-	if isRegular || hasPassed {
+	if isRegular || hasPassed && s.kind != liveness {
 		s.countAt = s.began.Add(seconds(p.PeriodSeconds))
 	}
 	if hasPassed {

@@ -17,6 +17,8 @@ type healthCase struct {
 	probes map[string]string
 	// isEarly stands for --probe-early.
 	isEarly bool
+	// isReported stands for the default lock.
+	isReported bool
 	// healthy contains the intervals during which every attempt passes.
 	healthy [][2]float64
 	// backlog is the interval during which the relay delivers held connections.
@@ -52,6 +54,9 @@ func (c healthCase) run(t *testing.T) string {
 		return errors.Join(errors.New("down"), c.err)
 	}
 	h.setReady = func(isReady bool) { record(map[bool]string{true: "ready", false: "unready"}[isReady]) }
+	if c.isReported {
+		h.setAlive = sync.OnceFunc(func() { record("alive") })
+	}
 	h.lastBacklog = func() time.Time {
 		if c.backlog[1] == 0 || elapsed() < c.backlog[0] {
 			return time.Time{}
@@ -102,6 +107,20 @@ func TestProbeTiming(t *testing.T) {
 		"the period applies after early attempts, and the liveness probe keeps its delay": {
 			probes:  probes{readiness: `"initialDelaySeconds":60`, liveness: `"initialDelaySeconds":100`},
 			isEarly: true, healthy: intervals{{0, 5}}, want: "ready at 0, unready at 30, liveness fails at 130",
+		},
+		"a program that never passes its liveness probe is never alive": {
+			probes: probes{liveness: regular}, isReported: true, want: "ready at 0, liveness fails at 30",
+		},
+		"the first pass of a liveness probe neither waits for its delay nor shortens it": {
+			probes: probes{liveness: `"initialDelaySeconds":100`}, isReported: true, healthy: intervals{{2, 5}},
+			want: "ready at 0, alive at 2, liveness fails at 130",
+		},
+		"a liveness probe that passes late does not stall a trial": {
+			probes: probes{liveness: `"initialDelaySeconds":1200`}, isReported: true, want: "ready at 0, alive at 180",
+		},
+		"early attempts of a liveness probe do not use up the time for a backlog": {
+			probes: probes{liveness: `"initialDelaySeconds":60,"failureThreshold":1`}, isReported: true,
+			backlog: [2]float64{55, 56}, healthy: intervals{{85, 86}, {89, 999}}, want: "ready at 0, alive at 90",
 		},
 		"only consecutive failures count": {
 			probes: probes{liveness: regular}, healthy: intervals{{25, 35}, {55, 65}},

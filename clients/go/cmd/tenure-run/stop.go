@@ -130,6 +130,9 @@ func (s *supervisor) watchHealth(ctx context.Context, p *program) {
 		setReady:    s.setReady,
 		lastBacklog: s.relay.LastBacklog,
 	}
+	if s.reporter != nil && s.probes[liveness] != nil {
+		h.setAlive = s.reporter.awaitLiveness()
+	}
 	failure := s.runPostStart(p)
 	if failure == nil && ctx.Err() == nil && !p.hasEnded() {
 		failure = h.watch(ctx)
