@@ -1,4 +1,5 @@
 /** Derives a pod's time to stop from its commands. The chart has the same rules in pod/_stopping.tpl. */
+import { durationMsOf } from "../../base/duration.ts";
 import { isScheduled, maxHoldSeconds } from "./command.ts";
 import type { Group } from "./group.ts";
 import type { Pod } from "./schemas.ts";
@@ -37,4 +38,11 @@ export function setDrainTimeout(pod: Pod, group: Group, seconds: number): void {
   const variables = pod.spec.initContainers?.find(({ name }) => name === group.sidecar.name)?.env;
   if (variables?.some(({ name }) => name === "TENURE_DRAIN_TIMEOUT")) return;
   variables?.push({ name: "TENURE_DRAIN_TIMEOUT", value: `${Math.min(seconds, MAX_STOP_SECONDS)}s` });
+}
+
+/** The drain timeout of the pod's sidecar, whose default is 10 s. */
+export function drainSecondsOf(pod: Pod, group: Group): number {
+  const variables = pod.spec.initContainers?.find(({ name }) => name === group.sidecar.name)?.env;
+  const value = variables?.find(({ name }) => name === "TENURE_DRAIN_TIMEOUT")?.value;
+  return Math.floor((durationMsOf(String(value)) ?? 10_000) / 1000);
 }

@@ -19,7 +19,8 @@ container, which might ignore SIGTERM, and if the user has chosen a time. Takes 
 {{/*
 Gives a subject its `podContext`: the chart context, with the values under `stopping` for that pod. Unless the values set a
 drain timeout, a handover gives a worker as much time as a pod deletion does, but not the time that is meant for a job. A
-plain sidecar also applies the drain timeout to a deletion.
+plain sidecar also applies the drain timeout to a deletion. `probeSeconds` is that time after a failed probe, if it exceeds
+the default of tenure-run.
 */}}
 {{- define "tenure.addPodContext" -}}
 {{- $stopping := deepCopy .root.Values.stopping -}}
@@ -33,8 +34,9 @@ plain sidecar also applies the drain timeout to a deletion.
 {{- end -}}
 
 {{- $isNative := .root.Values.sidecar.native -}}
+{{- $seconds := max (.pod.terminationGracePeriodSeconds | default 0) $stopping.applicationSeconds -}}
+{{- if and (not $hasJob) (gt $seconds 30) }}{{ $_ = set . "probeSeconds" $seconds }}{{ end -}}
 {{- if and (not (toString $stopping.drainTimeout)) (or .worker (and (not $isNative) (or .jobSeconds $hasShortJob))) -}}
-  {{- $seconds := max (.pod.terminationGracePeriodSeconds | default 0) $stopping.applicationSeconds -}}
   {{- $_ = set $stopping "drainTimeout" (printf "%ds" (and $isNative $hasJob | ternary 30 3600 | min $seconds)) -}}
 {{- else -}}
   {{- $_ = set $stopping "drainTimeout" (include "tenure.drainTimeout" .root) -}}
