@@ -89,9 +89,11 @@ export class VerdictExchange {
   #presence(view: CoreView): readonly Presence[] {
     const { revisions, self } = this.#options;
     const all = [{ member: self, revision: revisions.revision, leaving: view.leaving }, ...view.peers];
-    return revisions.records.flatMap(({ revision }) => {
+    return revisions.records.flatMap(({ revision, pod: judge }) => {
       const names = all.filter((pod) => pod.revision === revision && !pod.leaving).map(({ member }) => member.name);
-      return names.length === 0 ? [] : { revision, pods: [...new Set(names)].toSorted().slice(0, MAX_REVISION_PODS) };
+      // The pod that has reached the verdict comes first, because its absence starts another trial.
+      const pods = [...new Set([...names.filter((name) => name === judge), ...names.toSorted()])];
+      return names.length === 0 ? [] : { revision, pods: pods.slice(0, MAX_REVISION_PODS) };
     });
   }
 }
