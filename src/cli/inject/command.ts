@@ -10,11 +10,16 @@ export function wordsOf({ command, args }: Container): string[] {
   return [...(command ?? []), ...(args ?? [])];
 }
 
-/** Whether the container has the short form: it starts /opt/tenure/tenure-run, and mounts nothing there. */
-export function lacksRun(container: Container): boolean {
+/** Whether the container names /opt/tenure/tenure-run, and mounts nothing there. */
+export function needsRun(container: Container): boolean {
   const mounts = container.volumeMounts ?? [];
   const isMounted = mounts.some(({ mountPath }) => /^\/opt(?:\/tenure(?:\/tenure-run)?)?\/?$/u.test(mountPath));
-  return wordsOf(container)[0] === "/opt/tenure/tenure-run" && !isMounted;
+  return wordsOf(container).some((word) => word.includes("/opt/tenure/tenure-run")) && !isMounted;
+}
+
+/** Whether the container has the short form: it needs that file, and starts it. */
+export function lacksRun(container: Container): boolean {
+  return needsRun(container) && wordsOf(container)[0] === "/opt/tenure/tenure-run";
 }
 
 /** The values of each option. They end at `--` or at the program, and are empty unless tenure-run starts. */

@@ -1,6 +1,7 @@
 /** Checks that a singleton's program finds the same data in every pod. */
 import { normalize } from "node:path/posix";
 import { fieldOf } from "./document.ts";
+import type { Manifest } from "./manifests.ts";
 import type { Report } from "./report.ts";
 import { VolumeClaim, type Container, type Volume } from "./schemas.ts";
 import { allContainers, neighborsOfKind, runningContainers, type Workload } from "./workload.ts";
@@ -49,15 +50,36 @@ function isUsed({ pod }: Workload, name: string | null | undefined): boolean {
   return uses.some((use) => use.name === name);
 }
 
-function checkVolumeClaim(workload: Workload, name: string, report: Report): void {
-  const volumeClaim = neighborsOfKind(workload, "/PersistentVolumeClaim").find((each) => each.name === name);
-  const modes = volumeClaim?.as(VolumeClaim).spec.accessModes ?? [];
-  if (volumeClaim === undefined) {
-    const message = `The claim ${name} is not in the input. Check that it is ReadWriteMany.`;
-    report.found("unknown-claim", workload.title, message);
-  } else if (!modes.includes("ReadWriteMany") && modes.some((mode) => mode.startsWith("ReadWriteOnce"))) {
-    const problem = `The claim ${name} is ${modes.join(", ")}, so standby pods on other nodes could not start.`;
-    report.found("read-write-once", workload.title, `${problem} ${REMEDY}`);
+function claimOf(workload: Workload, name: string | undefined): Manifest | undefined {
+  return neighborsOfKind(workload, "/PersistentVolumeClaim").find((each) => each.name === name);
+}
+
+const templatesOf = ({ spec }: Workload): (string | null | undefined)[] =>
+  (spec.volumeClaimTemplates ?? []).map(({ metadata }) => metadata.name);
+
+function volumesOf(workload: Workload): Volume[] {
+  const volumes = workload.pod.spec.volumes ?? [];
+  return volumes.filter(({ name }) => isUsed(workload, name) && !templatesOf(workload).includes(name));
+}
+
+/** Reports the volumes that the pods cannot share. */
+export function checkSharing(workload: Workload, report: Report): void {
+  const { title } = workload;
+  for (const name of templatesOf(workload).filter((each) => isUsed(workload, each))) {
+    const problem = `volumeClaimTemplates gives each pod its own volume ${name}, so a failover changes the data.`;
+    report.found("per-pod-storage", title, `${problem} ${REMEDY}`);
+  }
+
+  for (const volume of volumesOf(workload)) {
+    const name = volume.persistentVolumeClaim?.claimName;
+    const modes = claimOf(workload, name)?.as(VolumeClaim).spec.accessModes ?? [];
+    if (!modes.includes("ReadWriteMany") && modes.some((mode) => mode.startsWith("ReadWriteOnce"))) {
+      const problem = `The claim ${name} is ${modes.join(", ")}, so standby pods on other nodes could not start.`;
+      report.found("read-write-once", title, `${problem} ${REMEDY}`);
+    } else if (DISKS.has(typeOf(volume))) {
+      const problem = `The ${typeOf(volume)} volume ${volume.name} attaches to one node.`;
+      report.found("read-write-once", title, `${problem} ${REMEDY}`);
+    }
   }
 }
 
@@ -84,24 +106,17 @@ function unmountedPathsOf({ env, command, args, volumeMounts }: Container): stri
 }
 
 export function checkStorage(workload: Workload, program: Container, report: Report): void {
-  const { pod, spec, title } = workload;
-  const templates = (spec.volumeClaimTemplates ?? []).map(({ metadata }) => metadata.name);
-  for (const name of templates.filter((each) => isUsed(workload, each))) {
-    const problem = `volumeClaimTemplates gives each pod its own volume ${name}, so a failover changes the data.`;
-    report.found("per-pod-storage", title, `${problem} ${REMEDY}`);
-  }
+  const { title } = workload;
+  checkSharing(workload, report);
 
   const shared: Volume[] = [];
   const local: string[] = [];
   let level: "warning" | "error" = "warning";
-  for (const volume of (pod.spec.volumes ?? []).filter(
-    ({ name }) => isUsed(workload, name) && !templates.includes(name),
-  )) {
+  for (const volume of volumesOf(workload)) {
     const type = typeOf(volume);
-    if (volume.persistentVolumeClaim) checkVolumeClaim(workload, volume.persistentVolumeClaim.claimName, report);
-    if (DISKS.has(type)) {
-      report.found("read-write-once", title, `The ${type} volume ${volume.name} attaches to one node. ${REMEDY}`);
-    }
+    const claim = volume.persistentVolumeClaim?.claimName;
+    if (claim !== undefined && claimOf(workload, claim) === undefined)
+      report.found("unknown-claim", title, `The claim ${claim} is not in the input. Check that it is ReadWriteMany.`);
 
     if (volume.persistentVolumeClaim || DISKS.has(type) || NETWORK_FILE_SYSTEMS.has(type)) shared.push(volume);
     else if (!PROVIDED.has(type) && !isSystemPath(volume)) {
@@ -115,7 +130,7 @@ export function checkStorage(workload: Workload, program: Container, report: Rep
   }
 
   checkOtherWriters(workload, program, shared, report);
-  const hasSharedData = templates.length > 0 || shared.some((volume) => writes(program, volume));
+  const hasSharedData = templatesOf(workload).length > 0 || shared.some((volume) => writes(program, volume));
   if (!hasSharedData && fieldOf(program, "securityContext", "readOnlyRootFilesystem") !== true) {
     local.push(...unmountedPathsOf(program).map((path) => `${path} (in its container)`));
     report.changed(title, "the program has no shared volume, so the next leader does not see the files that it writes");

@@ -3,9 +3,16 @@ Reads a container's command line as tenure-run does. src/cli/inject/command.ts h
 a container.
 */}}
 
-{{/* Whether the container has the short form: it starts /opt/tenure/tenure-run, and mounts nothing there. */}}
+{{/* Whether the container has the short form: it needs /opt/tenure/tenure-run, and starts it. */}}
 {{- define "tenure.lacksRun" -}}
-{{- $lacks := eq (.command | default .args | default (list "") | first | toString) "/opt/tenure/tenure-run" -}}
+{{- if eq (.command | default .args | default (list "") | first | toString) "/opt/tenure/tenure-run" -}}
+  {{- include "tenure.needsRun" . -}}
+{{- end -}}
+{{- end -}}
+
+{{/* Whether the container names /opt/tenure/tenure-run, and mounts nothing there. */}}
+{{- define "tenure.needsRun" -}}
+{{- $lacks := contains "/opt/tenure/tenure-run" (toJson (list .command .args)) -}}
 {{- range .volumeMounts -}}
   {{- if regexMatch "^/opt(/tenure(/tenure-run)?)?/?$" (toString .mountPath) }}{{ $lacks = false }}{{ end -}}
 {{- end -}}
