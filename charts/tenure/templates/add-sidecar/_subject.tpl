@@ -6,10 +6,11 @@ Reads a workload once. Every check and every addition takes the resulting *subje
   related   under tenure.addSidecar, the result of tenure.indexObjects
   isOwn     whether it is this chart's own workload
 
-It adds `pod`, `labels`, `account`, `isJob`, `isHook`, `hasChosenTime`, `jobSeconds`, `worker` and these lists:
+It adds `pod`, `labels`, `account`, `isJob`, `isHook`, `hasChosenTime`, `jobSeconds` and these lists:
 
   containers  for each one: `name`, `spec`, `isInit`, `isRunning`, `isShort`, `isUnderLock`, `options` and `maxHold`
   short       those that get tenure-run: a parent's in the short form, and this chart's own singleton
+  workers     those of them that wait for leadership
 */}}
 {{- define "tenure.read" -}}
 {{- $pod := .workload.spec.template.spec -}}
@@ -21,6 +22,7 @@ It adds `pod`, `labels`, `account`, `isJob`, `isHook`, `hasChosenTime`, `jobSeco
 
 {{- $containers := list -}}
 {{- $short := list -}}
+{{- $workers := list -}}
 {{- $main := $pod.containers | default list -}}
 {{- range $at, $spec := concat $main ($pod.initContainers | default list) -}}
   {{- $isInit := ge $at (len $main) -}}
@@ -31,10 +33,11 @@ It adds `pod`, `labels`, `account`, `isJob`, `isHook`, `hasChosenTime`, `jobSeco
   {{- $_ = set $each "maxHold" (include "tenure.maxHoldSeconds" $options) -}}
   {{- $containers = append $containers $each -}}
   {{- if $each.isShort }}{{ $short = append $short $each }}{{ end -}}
-  {{- if and $each.isShort (not (or $.worker $.isJob $isInit $options.lock)) }}{{ $_ = set $ "worker" $each.name }}{{ end -}}
+  {{- if and $each.isShort (not (or $.isJob $isInit $options.lock)) }}{{ $workers = append $workers $each }}{{ end -}}
 {{- end -}}
 {{- $_ = set . "containers" $containers -}}
 {{- $_ = set . "short" $short -}}
+{{- $_ = set . "workers" $workers -}}
 
 {{- $isUsual := eq (int .root.Values.stopping.applicationSeconds) 30 -}}
 {{- $_ = set . "hasChosenTime" (not (and $isUsual (kindIs "invalid" $pod.terminationGracePeriodSeconds))) -}}

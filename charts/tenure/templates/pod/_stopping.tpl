@@ -36,7 +36,7 @@ the default of tenure-run.
 {{- $isNative := .root.Values.sidecar.native -}}
 {{- $seconds := max (.pod.terminationGracePeriodSeconds | default 0) $stopping.applicationSeconds -}}
 {{- if and (not $hasJob) (gt $seconds 30) }}{{ $_ = set . "probeSeconds" $seconds }}{{ end -}}
-{{- if and (not (toString $stopping.drainTimeout)) (or .worker (and (not $isNative) (or .jobSeconds $hasShortJob))) -}}
+{{- if and (not (toString $stopping.drainTimeout)) (or .workers (and (not $isNative) (or .jobSeconds $hasShortJob))) -}}
   {{- $_ = set $stopping "drainTimeout" (printf "%ds" (and $isNative $hasJob | ternary 30 3600 | min $seconds)) -}}
 {{- else -}}
   {{- $_ = set $stopping "drainTimeout" (include "tenure.drainTimeout" .root) -}}
