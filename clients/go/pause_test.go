@@ -30,6 +30,8 @@ type pausedBackend struct {
 	request backend.Request
 	outcome backend.Outcome
 	logged  strings.Builder
+	// supervises is set before the first request.
+	supervises bool
 
 	mu            sync.Mutex
 	last, longest backend.Pause
@@ -38,6 +40,8 @@ type pausedBackend struct {
 func (b *pausedBackend) StartHeartbeat() {}
 func (b *pausedBackend) StopHeartbeat()  {}
 func (b *pausedBackend) Renew()          {}
+
+func (b *pausedBackend) IsSupervisor() bool { return b.supervises }
 
 func (b *pausedBackend) Close(outcome backend.Outcome, _ backend.Delivery) { b.outcome = outcome }
 
@@ -166,6 +170,52 @@ func TestTimeOfALossWithoutAResponse(t *testing.T) {
 	}
 }
 
+func TestSupervisorWaitsForAThirdOfTheTimeLeft(t *testing.T) {
+	type pauses = []time.Duration
+	for name, test := range map[string]struct {
+		pauses        pauses
+		since, lostAt time.Duration
+	}{
+		"no pause":             {nil, 0, 1500 * ms},
+		"early pause":          {pauses{1100 * ms}, 0, 1500 * ms},
+		"before the stop time": {pauses{1400 * ms}, 1500 * ms, 1600 * ms},
+		"after the stop time":  {pauses{1700 * ms}, 1700 * ms, 1800 * ms},
+		"further pause":        {pauses{1700 * ms, 60 * ms}, 1700 * ms, 1800 * ms},
+		"at the deadline":      {pauses{2000 * ms}, 2000 * ms, 2000 * ms},
+		"after the deadline":   {pauses{6000 * ms}, 6000 * ms, 6000 * ms},
+	} {
+		withPauses(t, func(t *testing.T, b *pausedBackend) {
+			b.supervises = true
+			hold, start := acquirePaused(t, Lock{}), time.Now()
+			for _, length := range test.pauses {
+				b.pause(hold, length)
+			}
+			<-hold.Context().Done()
+			expectEqual(t, name, time.Since(start), test.lostAt)
+			cause := context.Cause(hold.Context())
+			expectEqual(t, name, backend.CauseOf(cause), backend.NotRenewed)
+			postponed, isPostponed := errors.AsType[backend.PostponedLoss](cause)
+			expectEqual(t, name, isPostponed && postponed.Since.Sub(start) == test.since, test.since > 0)
+			expectEqual(t, name, b.logged.String(), "")
+		})
+	}
+}
+
+func TestSlightlyLaterDeadlineDoesNotRestartASupervisorsWait(t *testing.T) {
+	withPauses(t, func(t *testing.T, b *pausedBackend) {
+		b.supervises = true
+		hold, start := acquirePaused(t, Lock{}), time.Now()
+		b.pause(hold, 1700*ms)
+		time.Sleep(80 * ms)
+		b.request.Notify(backend.Event{
+			Kind: backend.Renewed, Grant: hold.grant, SentAt: start, Remaining: testLease + 3*ms, Lease: testLease,
+		})
+		<-hold.Context().Done()
+		postponed, _ := errors.AsType[backend.PostponedLoss](context.Cause(hold.Context()))
+		expectEqual(t, "start of the wait", postponed.Since.Sub(start), 1700*ms)
+	})
+}
+
 func TestCheckFollowsTheMaximumHoldTime(t *testing.T) {
 	for name, check := range checks {
 		withPauses(t, func(t *testing.T, _ *pausedBackend) {
@@ -225,9 +275,7 @@ func TestSurvivedPauseDoesNotExplainALaterLoss(t *testing.T) {
 func TestPausePostponesAnOverrunExceptInASupervisor(t *testing.T) {
 	for renews, delay := range map[bool]time.Duration{true: 2000 * ms, false: 0} {
 		withPauses(t, func(t *testing.T, b *pausedBackend) {
-			if !renews {
-				backend.Fakes.Store(pausedURL, struct{ backend.Backend }{b}) // A supervisor detects no pauses.
-			}
+			b.supervises = !renews
 			overrun := make(chan struct{})
 			hold, start := acquirePaused(t, Lock{OnOverrun: func() { close(overrun) }}), time.Now()
 			b.pause(hold, 3000*ms)

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	tenure "example.com/tenure/clients/go"
@@ -41,7 +42,8 @@ func awaitUntil(done <-chan struct{}, limit func() time.Time) bool {
 
 // stopAfterLoss ends the program before the deadline, which keeps advancing during a planned drain.
 func (s *supervisor) stopAfterLoss(p *program, hold *tenure.Hold) {
-	cause, left := context.Cause(hold.Context()), time.Until(hold.Deadline())
+	cause, deadline := context.Cause(hold.Context()), hold.Deadline()
+	left := time.Until(deadline)
 	if overdue := p.overdue.Load(); overdue != nil {
 		left = -*overdue
 	}
@@ -55,6 +57,9 @@ func (s *supervisor) stopAfterLoss(p *program, hold *tenure.Hold) {
 			"To tolerate longer pauses, raise TENURE_LEASE_DURATION in the sidecar", -left.Seconds())
 		return
 	}
+	if postponed, ok := errors.AsType[backend.PostponedLoss](cause); ok {
+		left = deadline.Sub(postponed.Since) // The wait for a renewal must not delay SIGKILL.
+	}
 	kind := backend.CauseOf(cause)
 	killAt := func() time.Time { return hold.Deadline().Add(-min(left/2, p.killTime)) }
 	if kind == backend.HandedOver {
@@ -67,8 +72,7 @@ func (s *supervisor) stopAfterLoss(p *program, hold *tenure.Hold) {
 	settled := s.withdraw()
 	if kind == backend.NotRenewed {
 		// Renewals may resume, and no drain timeout would then end a program that ignores its stop signal.
-		fixed := time.Now().Add(left / 2)
-		killAt = func() time.Time { return fixed }
+		killAt = func() time.Time { return deadline.Add(-left / 2) }
 	} else if kind != backend.SidecarExited {
 		awaitUntil(settled, func() time.Time { return hold.Deadline().Add(-left * 2 / 3) })
 	}

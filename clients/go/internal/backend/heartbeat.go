@@ -16,6 +16,8 @@ const (
 	maxBeatInterval     = 250 * time.Millisecond
 	// A renewal counts as a beat, and at the default heartbeat interval only one more falls between two renewals.
 	beatsPerLease = 7
+	// A supervisor's beats are further apart than its renewals, so its timer fires only when those fail.
+	supervisorBeatsPerLease = 3
 	// A beat that is later than pauseThreshold indicates a pause rather than ordinary scheduling delay.
 	pauseThreshold = 100 * time.Millisecond
 	// MaxResponseWait is the longest wait for the sidecar after a pause.
@@ -35,12 +37,15 @@ type PauseDetector interface {
 	StopHeartbeat()
 	LastPause() Pause
 	LongestPauseSince(time.Time) Pause
+	IsSupervisor() bool
 }
 
 // Heartbeat detects pauses for all holds of a backend. It uses one timer and no goroutine, and only while it has users.
 type Heartbeat struct {
 	// OnPause is called in its own goroutine after each pause.
 	OnPause func()
+	// Supervises is true if the work is a child process, which cannot check its deadline.
+	Supervises bool
 
 	mu    sync.Mutex
 	users int
@@ -53,6 +58,9 @@ type Heartbeat struct {
 	// longest contains the pauses that no later one is as long as, so the first is the longest.
 	longest []Pause
 }
+
+// IsSupervisor returns Supervises.
+func (h *Heartbeat) IsSupervisor() bool { return h.Supervises }
 
 // StartHeartbeat adds a user, which must call StopHeartbeat.
 func (h *Heartbeat) StartHeartbeat() {
@@ -78,6 +86,9 @@ func (h *Heartbeat) SetLease(lease time.Duration) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	interval := min(max(lease/beatsPerLease, minBeatInterval), maxBeatInterval)
+	if h.Supervises {
+		interval = lease / supervisorBeatsPerLease
+	}
 	if h.users > 0 {
 		h.observe()
 		// After Reset, the runtime would still wake its threads at the time for which the timer was set before.

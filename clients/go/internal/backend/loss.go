@@ -44,6 +44,15 @@ func CauseOf(err error) Cause {
 	return OtherCause
 }
 
+// PostponedLoss is a supervisor's loss that waited for a renewal in vain, from Since on.
+type PostponedLoss struct {
+	Loss  error
+	Since time.Time
+}
+
+func (e PostponedLoss) Error() string { return e.Loss.Error() }
+func (e PostponedLoss) Unwrap() error { return e.Loss }
+
 // ShortLeaseError is wrapped by the error for a stop time that does not fit into the lease.
 type ShortLeaseError struct{ Lease time.Duration }
 
