@@ -15,8 +15,8 @@ import type { LeaseCommandOptions } from "./recover.ts";
 
 /** Leaves room for the ceilings of later groups. */
 export const MAX_RAISED_TOKEN = MAX_TOKEN_BASE - LEGACY_TOKEN_RANGE;
-/** A clock that is set to the wrong year is less than this ahead, and a token with an extra digit is far more. */
-const PLAUSIBLE_LEAD_MS = 2 * 365 * 86_400_000;
+/** A clock in the wrong time zone is less than this ahead. An error in the first three digits is more. */
+const PLAUSIBLE_LEAD_MS = 86_400_000;
 const POLL_INTERVAL_MS = 500;
 /** How long to try to write. That outlasts an election, or the change of group that another operator has requested. */
 const WRITE_TIMEOUT_MS = 15_000;
@@ -77,8 +77,9 @@ function describeImplausible({ token, confirmation, wallMs }: RaiseOptions): str
   const tokenMs = EPOCH_2025_MS + (1_000 * token) / TOKENS_PER_SECOND;
   const year = String(new Date(tokenMs).getUTCFullYear());
   if (tokenMs - wallMs() <= PLAUSIBLE_LEAD_MS || confirmation === year) return null;
+  const days = Math.round((tokenMs - wallMs()) / 86_400_000);
   return [
-    `nothing was changed: the token ${token} corresponds to a clock in the year ${year}, so it may be mistyped.`,
+    `nothing was changed: the token ${token} is ${days} days ahead of the clock, so it may be mistyped.`,
     "Tokens cannot be lowered again. Compare it with the fence's error, and if it is correct,",
     `repeat the command with --confirm ${year}`,
   ].join("\n");

@@ -24,6 +24,9 @@ export function withTokenRaises(swarm: Swarm, prng: Prng): Swarm {
   return { ...swarm, raiseEveryMs, riskyMoments: [...swarm.riskyMoments, "tokenRaise"] };
 }
 
+/** Confirms a token from a clock that is a year ahead. */
+export const nextYear = (nowMs: number): string => String(new Date(nowMs + 1_000 * YEAR_SECONDS).getUTCFullYear());
+
 /** Runs the command in the sidecar's container. It fails while the sidecar is paused, and once that has exited. */
 export function runRaiseTokens(
   { scheduler }: Pick<Environment, "scheduler">,
@@ -35,7 +38,7 @@ export function runRaiseTokens(
   return raiseTokens({
     store,
     token,
-    confirmation: undefined,
+    confirmation: nextYear(unixMs(sidecar.clock)),
     cluster: () =>
       sidecar.ended || sidecar.machine.paused
         ? Promise.reject(new TenureError("sidecar_unreachable", "the sidecar does not respond"))

@@ -8,6 +8,7 @@ import { NodeOverview } from "../../../src/node/services/overview.ts";
 import { unixMs } from "../../../src/ports/wall-clock.ts";
 import { CURRENT } from "../black-box/current.ts";
 import type { Sidecar } from "../black-box/sidecar.ts";
+import { nextYear } from "../faults/token-raises.ts";
 
 /** Never resolves if the sidecar exits first, because the command runs in its container. */
 export function raiseTokensIn(sidecar: Sidecar, token: number): Promise<RaiseResult> {
@@ -17,7 +18,7 @@ export function raiseTokensIn(sidecar: Sidecar, token: number): Promise<RaiseRes
   return raiseTokens({
     store: sidecar.openGroupLease(),
     token,
-    confirmation: undefined,
+    confirmation: nextYear(unixMs(sidecar.clock)),
     cluster: () => Promise.resolve(overview.cluster()),
     sleep: (durationMs) => new Promise((resolve) => sidecar.after(durationMs, resolve)),
     wallMs: () => unixMs(sidecar.clock),
