@@ -1,5 +1,5 @@
 {{- define "shop.migration" }}
-# The migration holds the job's lock. It waits for a run in progress, and a run that falls due waits for it.
+# The lock keeps two migrations apart. The old web server, worker and jobs keep running, so the schema must suit them too.
 apiVersion: batch/v1
 kind: Job
 metadata:
@@ -16,7 +16,7 @@ spec:
       containers:
         - name: migration
           image: {{ .Values.image }}
-          command: [/opt/tenure/tenure-run, --lock=report, --, /app/migrate]
+          command: [/opt/tenure/tenure-run, --lock=migration, --, /app/migrate]
           envFrom: [{ secretRef: { name: {{ .Values.secret }} } }]
           resources: {{ toJson .Values.resources }}
 {{- end }}
