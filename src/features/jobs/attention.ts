@@ -67,16 +67,15 @@ function successesOf({ occurrences }: JobRecord): JobRecord["occurrences"] {
   return occurrences.filter(({ state }) => state === "succeeded");
 }
 
-/** Whether an operator has made up for these occurrences, or has deleted the record. No rerun repairs a null. */
-export function isRepaired(record: JobRecord, dueTimes: readonly number[] | null): boolean {
-  const isMadeUp = (dueAt: number): boolean => hasSucceeded(record, dueAt) || isCoveredByLastRequest(record, dueAt);
+/**
+ * Whether an operator has made up for these occurrences, or has deleted the record. No rerun repairs a null.
+ *
+ * @param failedAt an earlier extra run does not repair a backfill. The due time of a later one is up to 2 s early.
+ */
+export function isRepaired(record: JobRecord, dueTimes: readonly number[] | null, failedAt: number): boolean {
+  const isMadeUp = (dueAt: number): boolean =>
+    hasSucceeded(record, dueAt) || isFollowedByExtraRun(record, Math.max(dueAt, failedAt - 2_000));
   return isBlank(record) || dueTimes?.every(isMadeUp) === true;
-}
-
-/** Whether the last request was for an extra run that has succeeded. An earlier one may precede a failed backfill. */
-function isCoveredByLastRequest(record: JobRecord, dueAt: number): boolean {
-  const requestedAt = record.request?.dueAt ?? -1;
-  return requestedAt > dueAt && isExtraDue(requestedAt) && hasSucceeded(record, requestedAt);
 }
 
 /** For a job that ignores its date, a successful extra run is the rerun. Only a request can start such a run. */

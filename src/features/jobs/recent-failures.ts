@@ -40,8 +40,10 @@ export class RecentFailures {
    */
   list(wallMs: number, isRepaired: JobSample["isRepaired"]): readonly RecentFailure[] {
     this.#expire(wallMs);
+    // A miss happens at its due time, and may be found only after the request that repairs it.
     for (const [key, failure] of this.#failures)
-      if (isRepaired(failure.name, failure.span)) this.#failures.set(key, { ...failure, isRepaired: true });
+      if (isRepaired(failure.name, failure.span, failure.outcome === "missed" ? 0 : failure.seenAt))
+        this.#failures.set(key, { ...failure, isRepaired: true });
     return [...this.#failures.values()];
   }
 

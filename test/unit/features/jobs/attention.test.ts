@@ -89,13 +89,13 @@ describe("a job whose last run has succeeded", () => {
     const backfill = { run: 11, dueAt: 9 * DAY_MS, state: "failed" } as const;
     const occurrences = [backfill, { run: 10, dueAt: 10 * DAY_MS + 1_000, state: "succeeded" } as const];
     const request = { dueAt: backfill.dueAt, afterRun: 10, until: 0, isForced: false };
-    expect(isRepaired(recordOf([], { ...backfill, occurrences, request }), [backfill.dueAt])).toBe(false);
+    expect(isRepaired(recordOf([], { ...backfill, occurrences, request }), [backfill.dueAt], ENDED_AT)).toBe(false);
   });
 
   it("has repaired only the occurrences that have succeeded, until it is forgotten", () => {
     const record = recordOf(["failed", "succeeded"]);
     const spans = [[10 * DAY_MS], [9 * DAY_MS, 10 * DAY_MS], null];
-    expect(spans.map((span) => isRepaired(record, span))).toEqual([true, false, false]);
-    expect(isRepaired(emptyRecord("report", "app-0"), null)).toBe(true);
+    expect(spans.map((span) => isRepaired(record, span, 0))).toEqual([true, false, false]);
+    expect(isRepaired(emptyRecord("report", "app-0"), null, 0)).toBe(true);
   });
 });
