@@ -19,9 +19,10 @@ export function isRequested({ request, dueAt, run }: JobRecord): boolean {
 
 /**
  * The occurrences that fell due up to this time merge into the next run (J16). Only the schedule's own run excuses any,
- * because one by hand may be for another date, and only if it has not crashed.
+ * because one by hand may be for another date, and not if it has failed or been interrupted.
  */
 export function excusedUntil(record: JobRecord): number {
-  const { attemptsLeft, startedAt, durationMs } = record;
+  const { attemptsLeft, state, startedAt, durationMs } = record;
+  if (state === "failed" || state === "interrupted") return 0;
   return attemptsLeft === undefined || durationMs === undefined || isRequested(record) ? 0 : startedAt + durationMs;
 }
