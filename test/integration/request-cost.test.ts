@@ -78,7 +78,7 @@ it("a renewal examines none of the session's waiters whose locks have not change
   expect(visits.mock.calls.length).toBe(0);
 });
 
-it("frequent renewals visit the waiters of a long queue less often than those of a short one", async () => {
+it("the waiters of a long queue take turns in the renewals", async () => {
   const pods = await LockPods.start(1);
   const client = new SessionClient(pods, 0, "shop");
   const ids = Array.from({ length: 10_000 }, (_, at) => at + 1);
@@ -91,7 +91,7 @@ it("frequent renewals visit the waiters of a long queue less often than those of
     client.send({ op: "renew" });
     await pods.world.run(MIN_OBSTACLE_INTERVAL_MS, MIN_OBSTACLE_INTERVAL_MS);
   }
-  expect(visits.mock.calls.length).toBe(ids.length - 2);
+  expect([visits.mock.calls.length, new Set(visits.mock.contexts).size]).toEqual([8 * 256, 8 * 256]);
 });
 
 it("the locks of an idle client are released as soon as it disconnects", async () => {

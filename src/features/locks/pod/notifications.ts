@@ -1,7 +1,12 @@
 /** The sessions and polls that await a change in the status of their requests. */
 import { SmallMap } from "../../../base/small-map.ts";
+import { Debouncer } from "../../../node/timers/debouncer.ts";
+import type { Clock } from "../../../ports/clock.ts";
 import type { LockNotification } from "../api.ts";
 import { type Interest, keyOf, type Topic, topicOf } from "../protocol/interest.ts";
+
+/** A change of leader concerns every waiter, and must not delay the heartbeats. */
+const MAX_TOPICS_PER_TURN = 256;
 
 /** The status has changed, or some request has received its first response from the leader. */
 export type TopicEvent = "change" | "answer";
@@ -18,10 +23,12 @@ export class Notifications {
   /** The number of listeners, by `keyOf`. A poll may outlast its request and create another. */
   readonly #counts = new Map<string, number>();
   readonly #classify: (interest: Interest, event: TopicEvent) => LockNotification;
-  #pending = new Map<Topic, TopicEvent>();
+  readonly #pending = new Map<Topic, TopicEvent>();
+  readonly #nextTurn: Debouncer;
 
   /** @param classify returns what an event means for one request, at the time of the notification. */
-  constructor(classify: (interest: Interest, event: TopicEvent) => LockNotification) {
+  constructor(clock: Clock, classify: (interest: Interest, event: TopicEvent) => LockNotification) {
+    this.#nextTurn = new Debouncer(clock, 1, () => this.#deliver());
     this.#classify = classify;
   }
 
@@ -64,8 +71,13 @@ export class Notifications {
   }
 
   #deliver(): void {
-    const batch = this.#pending;
-    this.#pending = new Map();
+    const batch = new Map<Topic, TopicEvent>();
+    for (const [topic, event] of this.#pending) {
+      if (batch.size === MAX_TOPICS_PER_TURN) break;
+      this.#pending.delete(topic);
+      batch.set(topic, event);
+    }
+    if (this.#pending.size > 0) this.#nextTurn.trigger();
     batch.forEach((event, topic) => {
       for (const { interest, listener } of this.#listeners.get(topic)?.values() ?? []) {
         listener(this.#classify(interest, event));

@@ -27,10 +27,14 @@ import { PermitRequest } from "./permit.ts";
 import { SessionShare } from "./share.ts";
 import type { Target } from "./target.ts";
 
-/** A renewal reports the obstacles of all waiters of a session, unless another has done so within this time. */
+/** A renewal reports the obstacles of a session's waiters, unless another has done so within this time. */
 export const MIN_OBSTACLE_INTERVAL_MS = 40;
-/** Keeps the reporting of obstacles to about a tenth of the sidecar's time, however many locks are awaited. */
+/** Keeps the reporting of obstacles to about a tenth of the sidecar's time, however many jobs are waiting. */
 const OBSTACLE_INTERVAL_PER_WAITER_MS = 0.1;
+/** Waiters without a job take turns, so that a renewal does not delay the heartbeats. */
+const MAX_OBSTACLES_PER_RENEWAL = 256;
+/** Longer than a turn of the event loop that has nothing to do but read. */
+const RECHECK_MS = 10;
 
 export class LockSession implements Session {
   readonly #host: SessionHost;
@@ -49,9 +53,11 @@ export class LockSession implements Session {
   /** Includes every target that has a waiting request. */
   readonly #waiting = new Set<Target>();
   #lastMessageAt: MonotonicMs;
-  #lastObstaclesAt = -Infinity;
+  #nextObstaclesAt = -Infinity;
   /** The client has been silent for WAITER_TIMEOUT_MS, and all targets are paused. */
   #isPaused = false;
+  /** The silence may be this sidecar's own stall, so the input is read once more before it counts. */
+  #recheckAt: MonotonicMs | null = null;
 
   constructor(host: SessionHost, client: string, send: (event: SessionEvent) => void) {
     this.#host = host;
@@ -80,6 +86,7 @@ export class LockSession implements Session {
     const { locks, clock, client } = this.#context;
     const now = clock.now();
     this.#lastMessageAt = now.monotonicMs;
+    this.#recheckAt = null;
     this.#timer.rearm(now);
     locks.touch(client);
     const wasPaused = this.#isPaused;
@@ -245,22 +252,30 @@ export class LockSession implements Session {
   }
 
   #reportObstacles(now: Now): void {
-    const intervalMs = Math.max(MIN_OBSTACLE_INTERVAL_MS, this.#waiting.size * OBSTACLE_INTERVAL_PER_WAITER_MS);
-    if (now.monotonicMs - this.#lastObstaclesAt < intervalMs) return;
-    this.#lastObstaclesAt = now.monotonicMs;
-    this.#context.locks.requests.batchEach(this.#waiting, (target) => {
-      if (target.isWaiting) target.reportObstacles(now);
-      else this.#waiting.delete(target);
+    if (now.monotonicMs < this.#nextObstaclesAt) return;
+    const targets = [...this.#waiting].filter((target, at) => at < MAX_OBSTACLES_PER_RENEWAL || target.hasWaitingJob);
+    const intervalMs = Math.max(MIN_OBSTACLE_INTERVAL_MS, targets.length * OBSTACLE_INTERVAL_PER_WAITER_MS);
+    this.#nextObstaclesAt = now.monotonicMs + intervalMs;
+    this.#context.locks.requests.batchEach(targets, (target) => {
+      this.#waiting.delete(target);
+      if (!target.isWaiting) return;
+      this.#waiting.add(target);
+      target.reportObstacles(now);
     });
   }
 
   get #silentAt(): MonotonicMs {
-    return monotonicMs(this.#lastMessageAt + WAITER_TIMEOUT_MS);
+    return this.#recheckAt ?? monotonicMs(this.#lastMessageAt + WAITER_TIMEOUT_MS);
   }
 
   /** A lock that was granted to a frozen client would be idle until its deadline. */
   #pauseIfSilent(): void {
-    if (this.#isPaused || this.#host.clock.monotonic() < this.#silentAt) return;
+    const now = this.#host.clock.now();
+    if (this.#isPaused || now.monotonicMs < this.#silentAt) return;
+    if (this.#recheckAt === null) {
+      this.#recheckAt = monotonicMs(now.monotonicMs + RECHECK_MS);
+      return this.#timer.rearm(now);
+    }
     this.#isPaused = true;
     this.#forEachTarget((target) => target.pause());
   }

@@ -44,6 +44,11 @@ export abstract class Target {
   /** Whether `reportObstacles` has anything to do, now or after a later change. */
   abstract get isWaiting(): boolean;
 
+  /** A job's patience ends with a renewal, so it cannot wait for its turn. */
+  get hasWaitingJob(): boolean {
+    return false;
+  }
+
   /** Notifies the client of the obstacles of waiting requests. It is called with a renewal. */
   abstract reportObstacles(now: Now): void;
 
