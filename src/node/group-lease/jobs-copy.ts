@@ -12,7 +12,7 @@ const MAX_OTHER_RUNS = 16;
 /**
  * Besides the schedules, the retry of a Kubernetes Job must find the runs that were lost with its node.
  *
- * @param isJobPod a retry would repeat this pod's whole command, including the runs that have ended
+ * @param isJobPod a retry would repeat this pod's whole command, so the copy has as many runs as fit
  */
 export function withJobsCopy(
   record: GroupRecord,
@@ -21,8 +21,7 @@ export function withJobsCopy(
   isJobPod: boolean,
 ): GroupRecord {
   const others = jobs.filter((job) => isOtherRun(job, wallMs));
-  const ended = isJobPod ? others.filter(({ state }) => !isRunning(state)) : [];
-  const latest = [...ended, ...others.filter(({ state }) => isRunning(state))].slice(-MAX_OTHER_RUNS);
+  const latest = isJobPod ? others : others.filter(({ state }) => isRunning(state)).slice(-MAX_OTHER_RUNS);
 
   const copied = [...jobs.filter((job) => isScheduled(job, wallMs)), ...latest];
   return copied.length === 0 ? record : { ...record, jobsCopy: { writtenAt: wallMs, jobs: copied } };
