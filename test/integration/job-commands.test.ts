@@ -553,7 +553,7 @@ describe("an operator", () => {
         .jobs(0)
         .list()
         .schedules?.map(({ cron }) => cron),
-    ).toEqual([MINUTELY.cron, DAILY.cron]);
+    ).toEqual([DAILY.cron, MINUTELY.cron]);
     expect(scheduled.world.events.map(({ event }) => event.kind)).toContain("jobNameShared");
   });
 

@@ -3,6 +3,7 @@
  * (docs/internals/peer-protocol.md). The field names are part of the HTTP API and of the peer protocol.
  */
 import type { FencingToken } from "../../base/types.ts";
+import type { FollowedReport } from "../jobs/api.ts";
 
 /** A named lock that is held, kept or awaited. */
 export interface LockDetails {
@@ -70,7 +71,14 @@ export const LOCKS_PER_PAGE = 256;
  */
 export type OperatorCommand =
   /** The locks after the name `after`, from the pod's own processes or from the Raft leader's table. */
-  | { readonly kind: "list"; readonly source: "pod" | "table"; readonly prefix: string; readonly after: string }
+  | {
+      readonly kind: "list";
+      readonly source: "pod" | "table";
+      readonly prefix: string;
+      readonly after: string;
+      /** Asks for the pod's schedules instead. 0.20 responds with a page, whereas a new command would be malformed. */
+      readonly schedules?: true;
+    }
   | { readonly kind: "revoke"; readonly name: string; readonly token: FencingToken }
   | { readonly kind: "transfer"; readonly token: FencingToken; readonly to: string | null };
 
@@ -79,6 +87,7 @@ export type ListCommand = Extract<OperatorCommand, { readonly kind: "list" }>;
 export type OperatorResult =
   /** A page with fewer than LOCKS_PER_PAGE locks is the last one. */
   | { readonly kind: "page"; readonly locks: readonly LockDetails[] }
+  | ({ readonly kind: "schedules" } & FollowedReport)
   /** Whether the hold with the command's token still exists. */
   | { readonly kind: "pending" }
   | { readonly kind: "ended" }

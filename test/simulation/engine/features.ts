@@ -31,7 +31,7 @@ export function attachFeatures(node: TenureNode, options: SidecarOptions, hasOpe
   const locks = new NodeLocks(node, jobs.operations, limits);
   const programs = new NodePrograms(node);
   const rollouts = new NodeRollouts(node, programs.runs, options);
-  const operator = hasOperator ? new NodeOperator(node, locks.local, jobs.operations) : null;
+  const operator = hasOperator ? new NodeOperator(node, locks.local, jobs) : null;
   node.features.push(jobs, locks.hooks, programs, rollouts, ...(operator === null ? [] : [operator]));
   const features = { jobs, locks, programs, rollouts, operator };
   attached.set(node, features);
@@ -48,7 +48,7 @@ export function featuresOf(node: TenureNode): Features {
 export function operatorOf(node: TenureNode): NodeOperator {
   const features = featuresOf(node);
   if (features.operator !== null) return features.operator;
-  const operator = new NodeOperator(node, features.locks.local, features.jobs.operations);
+  const operator = new NodeOperator(node, features.locks.local, features.jobs);
   node.features.push(operator);
   attached.set(node, { ...features, operator });
   return operator;
