@@ -169,7 +169,7 @@ describe.each(["file", "object"])("a group lease as %s", (form) => {
 
   it.each(fixtures.filter((name) => name.includes("running")))("%s has another scheduler's run", async (fixture) => {
     const { jobs = [] } = (await readLease(fixture)).jobsCopy ?? {};
-    expect(listJobs(jobs)).toMatchObject(observedIn(fixture).jobs.slice(-2));
+    expect(listJobs(jobs)).toMatchObject(observedIn(fixture).jobs.slice(-2).toReversed());
   });
 
   it("0.18.0-schedule-released has the next due time of a schedule", async () => {

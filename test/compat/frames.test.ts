@@ -22,7 +22,7 @@ it.each(RELEASED_FRAMES)("the source decodes the last release's $what", ({ by, b
 it.each([
   ["0.1.0", "peer_protocol"],
   ["0.18.0 r10", "peer_protocol"],
-  ["0.19.0 r11", undefined],
+  ["0.20.0 r11", undefined],
   ["9.0.0 r12", undefined],
 ])("a peer of version %s gets the refusal %s", (version, code) => {
   const local = { group: "app", groupId: null, self: peerAt("app-0", 1), version: "0.20.0" };
