@@ -15,8 +15,9 @@ import type { LeaseCommandOptions } from "./recover.ts";
 
 /** Leaves room for the ceilings of later groups. */
 export const MAX_RAISED_TOKEN = MAX_TOKEN_BASE - LEGACY_TOKEN_RANGE;
+const DAY_MS = 86_400_000;
 /** A clock in the wrong time zone is less than this ahead. An error in the first three digits is more. */
-const PLAUSIBLE_LEAD_MS = 86_400_000;
+const PLAUSIBLE_LEAD_MS = DAY_MS;
 const POLL_INTERVAL_MS = 500;
 /** How long to try to write. That outlasts an election, or the change of group that another operator has requested. */
 const WRITE_TIMEOUT_MS = 15_000;
@@ -77,9 +78,11 @@ function describeImplausible({ token, confirmation, wallMs }: RaiseOptions): str
   const tokenMs = EPOCH_2025_MS + (1_000 * token) / TOKENS_PER_SECOND;
   const year = String(new Date(tokenMs).getUTCFullYear());
   if (tokenMs - wallMs() <= PLAUSIBLE_LEAD_MS || confirmation === year) return null;
-  const days = Math.round((tokenMs - wallMs()) / 86_400_000);
+
+  const days = Math.floor((tokenMs - wallMs()) / DAY_MS);
+  const lead = days === 1 ? "more than a day" : `${days} days`;
   return [
-    `nothing was changed: the token ${token} is ${days} days ahead of the clock, so it may be mistyped.`,
+    `nothing was changed: the token ${token} is ${lead} ahead of the clock, so it may be mistyped.`,
     "Tokens cannot be lowered again. Compare it with the fence's error, and if it is correct,",
     `repeat the command with --confirm ${year}`,
   ].join("\n");
@@ -112,15 +115,12 @@ async function awaitNewGroup(options: RaiseOptions, before: ClusterResponse): Pr
   return { kind: "pending", message: describePending(view, before.groupId) };
 }
 
-function describePending({ groupId, members, leader }: ClusterResponse, oldGroupId: string | null): string {
-  const member = members.find(({ name }) => name === leader);
-  if (groupId !== oldGroupId || member === undefined)
+function describePending({ groupId, leader }: ClusterResponse, oldGroupId: string | null): string {
+  if (groupId !== oldGroupId || leader === null)
     return "the Lease has the request, but this pod is in no new group yet. Check with status";
 
-  const version = member.version ?? "unknown";
   return [
-    `the Lease has the request, but the leader ${member.name} (version ${version}) has not acted on it.`,
-    "Its version may lack this command, or it may not reach the API server. Check with status, or transfer",
-    "leadership to an upgraded pod, which then completes the request",
+    `the Lease has the request, but the leader ${leader} has not acted on it, and may not reach the API server.`,
+    "Check with status, or transfer leadership to another pod, which then completes the request",
   ].join("\n");
 }

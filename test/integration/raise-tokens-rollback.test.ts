@@ -53,29 +53,18 @@ function restart(pod: Pod, image: Release): void {
   pod.start();
 }
 
-it("members of the last release follow the raise", () =>
+it.each([
+  ["members of the last release follow the raise", [CURRENT, LAST_RELEASE, LAST_RELEASE]],
+  ["a leader of the last release completes the raise", [LAST_RELEASE, CURRENT, CURRENT]],
+])("%s", (_title, releases) =>
   outsideMicrotasks(() => {
-    const lockout = raiseIn([CURRENT, LAST_RELEASE, LAST_RELEASE]);
+    const lockout = raiseIn(releases);
     const { world, results } = lockout;
     expect(runUntil(world, REPAIR_MS, () => areAllAbove(lockout))).toBe(true);
     expect(results).toMatchObject([{ kind: "raised" }]);
     expect(new Set(world.pods.map(({ sidecar }) => sidecar?.services.node.groupId)).size).toBe(1);
-  }));
-
-it("a leader that ignores the request is named, and the next one completes it", () =>
-  outsideMicrotasks(() => {
-    const lockout = raiseIn([LAST_RELEASE, CURRENT, CURRENT]);
-    const { world, leader, results } = lockout;
-    const token = world.holds.latest.get(DEFAULT_LOCK)?.token;
-    runUntil(world, 2 * REPAIR_MS, () => results.length > 0);
-    const named = `the leader ${leader.name} (version ${LAST_RELEASE.version})`;
-    expect(results).toEqual([{ kind: "pending", message: expect.stringContaining(named) as string }]);
-    runUntil(world, 120_000, () => false);
-    expect(world.holds.latest.get(DEFAULT_LOCK)?.token).toBe(token);
-
-    leader.terminate(() => leader.kill("deleted"));
-    expect(runUntil(world, REPAIR_MS, () => areAllAbove(lockout))).toBe(true);
-  }));
+  }),
+);
 
 /**
  * Rolls all pods back at one of the leader's writes to its disk or the Lease, and then forward again. Returns whether

@@ -192,6 +192,27 @@ describe("raise-tokens writes nothing", () => {
   });
 });
 
+describe("a token ahead of the clock", () => {
+  const HOUR_SECONDS = 3_600;
+
+  it.each([
+    [14 * HOUR_SECONDS, "raised", "are now above"],
+    [25 * HOUR_SECONDS, "unconfirmed", "is more than a day ahead"],
+    [(276 * 24 + 1) * HOUR_SECONDS, "unconfirmed", "is 276 days ahead"],
+  ])("by %i s is %s without a confirmation", async (aheadSeconds, kind, text) => {
+    const world = await working(1);
+    const sidecar = present(world.machine(0).sidecar, "the pod must run");
+    const command = runRaiseTokens(
+      world.env,
+      sidecar,
+      world.groupLease.connect(),
+      foreignToken(world, aheadSeconds),
+      "",
+    );
+    expect(await settle(world, command)).toEqual({ kind, message: expect.stringContaining(text) });
+  });
+});
+
 describe("a request in the Lease", () => {
   it("takes effect although the response to its write was lost", async () => {
     const world = await working(3);

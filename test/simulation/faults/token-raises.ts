@@ -33,12 +33,13 @@ export function runRaiseTokens(
   sidecar: NodeProcess,
   store: GroupLeaseStore,
   token: number,
+  confirmation = nextYear(unixMs(sidecar.clock)),
 ): Promise<RaiseResult> {
   const overview = new NodeOverview(sidecar.node, sidecar.application);
   return raiseTokens({
     store,
     token,
-    confirmation: nextYear(unixMs(sidecar.clock)),
+    confirmation,
     cluster: () =>
       sidecar.ended || sidecar.machine.paused
         ? Promise.reject(new TenureError("sidecar_unreachable", "the sidecar does not respond"))
