@@ -66,6 +66,7 @@ steps=0
 
 # [readme]
 token=
+failures=0
 holds='"isLeader":true.*"self":"([^"]+)".*"token":([0-9]+).*"remainingMs":([0-9]+)'
 while [[ $stopping == no ]]; do
   read_clock
@@ -76,7 +77,11 @@ while [[ $stopping == no ]]; do
     read_clock
     # The second half of the time is for the next question, which has to come before the deadline.
     left=$(((deadline - now) / 2))
-    if ((left > 0)) && ! step "$token" "$left" "${BASH_REMATCH[1]} step $((++steps))"; then
+    if ((left <= 0)); then
+      : # too little time remains for a step
+    elif step "$token" "$left" "${BASH_REMATCH[1]} step $((++steps))"; then
+      failures=0
+    elif ((++failures % 3 == 0)); then
       resign '?failed=true' # lets a healthy pod take over
       sleep 2
     fi

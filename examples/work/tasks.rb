@@ -36,6 +36,7 @@ def renew(token)
   reply["token"] == token ? reply["deadline"] : 0
 end
 
+# Returns whether the task succeeded.
 def run_task(token, deadline)
   task = Thread.new { work(token) }
   Thread.new do # the watchdog has its own thread, because a request can hang
@@ -46,18 +47,23 @@ def run_task(token, deadline)
     end
   end
   deadline = [deadline, renew(token)].max until task.join(0.2) # join raises the task's error
+  true
 rescue # the task's thread has printed that error
-  call("POST", "/resign?token=#{token}&failed=true") # lets a healthy pod take over
-  sleep(2)
+  false
 end
 
-token, stopping = nil, false
+token, failures, stopping = nil, 0, false
 trap("TERM") { stopping = true } # lets the current task finish
 until stopping
   reply = call("GET", POLL)
   if reply["isLeader"] && now < reply["deadline"]
     token = reply["token"]
-    run_task(token, reply["deadline"])
+    failures = run_task(token, reply["deadline"]) ? 0 : failures + 1
+    if failures >= 3
+      call("POST", "/resign?token=#{token}&failed=true") # lets a healthy pod take over
+      failures = 0
+      sleep(2)
+    end
   elsif token && reply["reason"] == "draining" # a handover is waiting for this process
     call("POST", "/resign?token=#{token}")
   end

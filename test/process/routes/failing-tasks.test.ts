@@ -20,6 +20,7 @@ const OUTAGE_MS = 8_000;
 const OBSERVATION_MS = 8_000;
 
 const isDone = ({ event }: Entry): boolean => event === "done";
+const isFailed = ({ event }: Entry): boolean => event === "failed";
 
 async function psql(pods: Pods, ...args: readonly string[]): Promise<string> {
   const { stdout } = await promisify(execFile)(join(pods.group.directory, "with-database"), ["psql", "-XAtq", ...args]);
@@ -66,12 +67,29 @@ describe.for(POLLERS)("$file", (route) => {
 
     rmSync(join(pods.group.directory, "broken-app-0"));
     await postgres.query("ALTER DATABASE shop ALLOW_CONNECTIONS false");
-    await pods.next("a failed write", ({ event }) => event === "failed");
+    await pods.next("a failed write", isFailed);
     await delay(OUTAGE_MS);
     await postgres.query("ALTER DATABASE shop ALLOW_CONNECTIONS true");
     await pods.next("a task after the outage", isDone);
     expect(await psql(pods, "-c", "SELECT scope FROM tenure_fence")).toBe("staging");
     expect(pods.exits).toEqual([]);
+  });
+
+  it.concurrent("gives way after three failed tasks in a row, and not after fewer", async (context) => {
+    const pods = await startPods(context, route, { size: 2 });
+    context.onTestFailed(() => console.error(pods.logs()));
+    await route.start(pods, 0);
+    const { token } = await pods.next("the first task", isDone);
+    const tokenAfterFailures = async (count: number): Promise<number> => {
+      const before = pods.journal().filter(isFailed).length;
+      pods.write("failures", "fail\n".repeat(count));
+      await waitFor(() => expect(pods.journal().filter(isFailed)).toHaveLength(before + count));
+      return (await pods.next("a task after the failures", isDone)).token;
+    };
+
+    expect(await tokenAfterFailures(2)).toBe(token);
+    expect(await tokenAfterFailures(2)).toBe(token);
+    expect(await tokenAfterFailures(3)).toBeGreaterThan(token);
   });
 
   it.concurrent("fails the trial of a release whose task always fails", async (context) => {

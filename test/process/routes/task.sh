@@ -7,6 +7,7 @@ record() { read -r uptime _ </proc/uptime && echo "$uptime $POD $TENURE_TOKEN $t
 # The test requests these faults from whichever pod starts the next task.
 [ -e break ] && mv break "broken-$POD"
 [ -e "broken-$POD" ] && record failed && exit 1
+[ -s failures ] && sed -i 1d failures && record failed && exit 1
 [ -e write ] && ! ./write && record failed && exit 1
 [ -e hang ] && rm hang && steps=1000 && record hung
 
