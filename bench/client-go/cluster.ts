@@ -87,6 +87,12 @@ export function signal(processes: readonly number[], name: NodeJS.Signals): void
   }
 }
 
+export async function freeze(processes: readonly number[], durationMs: number): Promise<void> {
+  signal(processes, "SIGSTOP");
+  await delay(durationMs);
+  signal(processes, "SIGCONT");
+}
+
 /** The number of requests that the API server has served under a FlowSchema. */
 export async function requestCount(flowSchema: string): Promise<number> {
   const prefix = `apiserver_flowcontrol_dispatched_requests_total{flow_schema="${flowSchema}"`;

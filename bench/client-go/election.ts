@@ -5,7 +5,8 @@ import { pathOf } from "../../scripts/tools.ts";
 import { type Beat, parseBeats, STALL_MS } from "./beats.ts";
 import { nowMs, type Pod, PROJECT, run, waitUntil } from "./cluster.ts";
 
-export const SYSTEMS = ["tenure", "spot", "default", "tuned"] as const;
+/** `worker` is an unmodified program under tenure-run, with the recommended lease. */
+export const SYSTEMS = ["worker", "tenure", "spot", "default", "tuned"] as const;
 export type System = (typeof SYSTEMS)[number];
 
 export const NAMESPACE = "comparison";
@@ -45,6 +46,12 @@ function environmentFor(apiServer: URL | undefined): readonly object[] {
   ];
 }
 
+/** The options of the worker in examples/service. The chart gives a singleton the same lease. */
+function singletonValues(replicas: number): object {
+  const runOptions = replicas > 1 ? ["--then=exit"] : [];
+  return { singleton: true, command: ["/worker"], runOptions, acceptLocalData: true };
+}
+
 export function kubectl(args: readonly string[], input?: object): Promise<string> {
   return run("kubectl", ["--namespace", NAMESPACE, ...args], input);
 }
@@ -69,7 +76,7 @@ export class Election {
   }
 
   get #usesTenure(): boolean {
-    return this.system === "tenure" || this.system === "spot";
+    return this.system !== "default" && this.system !== "tuned";
   }
 
   async install(options: InstallOptions = {}): Promise<void> {
@@ -89,7 +96,8 @@ export class Election {
     await kubectl(["create", "--validate=false", "-f", "-"], { apiVersion: "v1", kind: "List", items });
     if (this.#usesTenure) {
       const podLabels = { election: this.name };
-      const workload = { ...worker, kind: "StatefulSet", volumes: VOLUMES, podLabels, nodeSelector };
+      const singleton = this.system === "worker" && singletonValues(replicas);
+      const workload = { ...worker, ...singleton, kind: "StatefulSet", volumes: VOLUMES, podLabels, nodeSelector };
       const preset = this.system === "spot" ? ["-f", join(CHART, "values-spot.yaml")] : [];
       const command = ["install", this.name, CHART, "--namespace", NAMESPACE, ...preset, "-f", "-"];
       const values = { replicas: 0, image: { tag: "test" }, sidecar: { env }, workload };
@@ -132,6 +140,14 @@ export class Election {
   leader(): string | null {
     const last = parseBeats(readFileSync(this.#file).subarray(-1_000).toString()).at(-1);
     return last !== undefined && nowMs() - last.atMs < STALL_MS ? last.pod : null;
+  }
+
+  async leaderPod(): Promise<Pod> {
+    const pods = await this.pods();
+    const name = this.leader();
+    const pod = pods.find(({ metadata }) => metadata.name === name);
+    if (pod === undefined) throw new Error(`${this.name}: there was no leader before the fault`);
+    return pod;
   }
 
   /** A dozen starting pods or an earlier fault can stretch tenure's lease, which would affect the next measurement. */

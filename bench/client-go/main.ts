@@ -12,17 +12,19 @@ import { OUTAGE_ROWS } from "./outage-rows.ts";
 import { POD_ROWS } from "./pod-rows.ts";
 
 const ROWS: Rows = { ...POD_ROWS, ...OUTAGE_ROWS };
-/** The README quotes these rows, so they run three times by default. */
-const QUOTED = new Set(["idle", "kill-leader", "replace-all", "api-outage", "vanished-node"]);
+/** The README quotes these rows, so they run five times by default. */
+const QUOTED = new Set(["idle", "kill-leader", "stall", "replace-all", "api-outage", "vanished-node"]);
 
 function print(label: string, runLabel: string, cells: Cells): void {
   console.log(`| ${[label, runLabel, ...cells.map((cell) => cell?.text ?? "-")].join(" | ")} |`);
 }
 
-function medianOf(runs: readonly Cells[], column: number): Cell | null {
-  const cells = runs.flatMap((each) => each[column] ?? []);
-  const middle = median(cells.map(({ value }) => value));
-  return cells.find(({ value }) => value === middle) ?? null;
+/** The median, followed by the range. */
+function summaryOf(runs: readonly Cells[], column: number): Cell | null {
+  const cells = runs.flatMap((each) => each[column] ?? []).toSorted((a, b) => a.value - b.value);
+  const value = median(cells.map((cell) => cell.value));
+  const middle = cells.find((cell) => cell.value === value);
+  return middle ? { value, text: `${middle.text} (${cells[0]?.text} to ${cells.at(-1)?.text})` } : null;
 }
 
 async function repeat(name: string, measureRow: Rows[string], runs: number): Promise<void> {
@@ -35,7 +37,7 @@ async function repeat(name: string, measureRow: Rows[string], runs: number): Pro
   if (runs === 1) return;
   for (const [suffix, cells] of Object.entries(results[0] ?? {})) {
     const all = results.map((lines) => lines[suffix] ?? []);
-    const medians = cells.map((_, column) => medianOf(all, column));
+    const medians = cells.map((_, column) => summaryOf(all, column));
     print(name + suffix, "median", medians);
   }
 }
@@ -47,9 +49,9 @@ if (unknown.length > 0) throw new Error(`unknown rows: ${unknown.join(", ")}; ex
 if (!/^[1-9]\d*$/u.test(values.runs ?? "1")) throw new Error(`invalid --runs ${values.runs}: expected 1 or more`);
 
 await run("kubectl", ["create", "namespace", NAMESPACE]);
-console.log("| Row | Run | tenure | tenure, spot preset | client-go, default | client-go, tuned |");
-console.log("| --- | --- | --- | --- | --- | --- |");
+console.log("| Row | Run | tenure-run, 5 s | tenure | tenure, spot preset | client-go, default | client-go, tuned |");
+console.log("| --- | --- | --- | --- | --- | --- | --- |");
 for (const [name, measureRow] of Object.entries(ROWS)) {
   if (positionals.length > 0 && !positionals.includes(name)) continue;
-  await repeat(name, measureRow, Number(values.runs ?? (QUOTED.has(name) ? 3 : 1)));
+  await repeat(name, measureRow, Number(values.runs ?? (QUOTED.has(name) ? 5 : 1)));
 }

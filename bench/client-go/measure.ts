@@ -3,7 +3,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { cpuMs, residentMiB } from "../footprint.ts";
 import { outcomeOf } from "./beats.ts";
 import { nowMs, processesOf, requestCount, waitUntil, workingSetMiB } from "./cluster.ts";
-import { type Election, SYSTEMS } from "./election.ts";
+import { type Election, type System, SYSTEMS } from "./election.ts";
 
 export interface Cell {
   /** Orders the runs of a row. */
@@ -36,9 +36,14 @@ export function measureGaps(elections: readonly Election[], startMs: number, tim
   return Promise.all(elections.map((election) => measureGap(election, startMs, timeoutMs)));
 }
 
+/** A line in which only the columns from this system on have cells. */
+export function cellsFrom(system: System, cells: Cells): Cells {
+  return SYSTEMS.map((_, column) => cells[column - SYSTEMS.indexOf(system)] ?? null);
+}
+
 /** @param cells One for each system, and then one for tenure with witnesses. */
 export function splitOffWitness(cells: Cells): Lines {
-  return { "": cells.slice(0, SYSTEMS.length), "-witness": [...cells.slice(SYSTEMS.length), null, null, null] };
+  return { "": cells.slice(0, SYSTEMS.length), "-witness": cellsFrom("tenure", cells.slice(SYSTEMS.length)) };
 }
 
 type Usage = Readonly<Record<"requests" | "workingSetMiB" | "residentMiB" | "millicores", number>>;

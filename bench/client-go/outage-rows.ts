@@ -7,7 +7,7 @@ import { ApiProxy } from "./api-proxy.ts";
 import { FORCE, interruptApiServer, machine, nowMs, run } from "./cluster.ts";
 import { SYSTEMS } from "./election.ts";
 import { install, SETTLE_MS } from "./installation.ts";
-import { type Lines, measureGaps, type Rows, splitOffWitness } from "./measure.ts";
+import { cellsFrom, type Lines, measureGaps, type Rows, splitOffWitness } from "./measure.ts";
 
 const OUTAGE_MS = 30_000;
 const FAILING_NODE = "node-3";
@@ -28,7 +28,7 @@ async function apiOutage(): Promise<Lines> {
   const startMs = nowMs();
   await interruptApiServer(OUTAGE_MS);
   const cells = await measureGaps(elections, startMs);
-  return { "": cells.slice(0, SYSTEMS.length), "-recovery": [null, null, ...cells.slice(SYSTEMS.length)] };
+  return { "": cells.slice(0, SYSTEMS.length), "-recovery": cellsFrom("default", cells.slice(SYSTEMS.length)) };
 }
 
 /** Observes the longest lease in full, because a leader that cannot renew it continues until nearly its end. */

@@ -1,12 +1,13 @@
 /** The rows in which pods are idle, stopped, killed or slowed down. */
 import { appendFile } from "node:fs/promises";
 import { setTimeout as delay } from "node:timers/promises";
-import { FORCE, haveExited, nowMs, type Pod, processesOf, signal, waitUntil } from "./cluster.ts";
+import { FORCE, freeze, haveExited, nowMs, type Pod, processesOf, signal, waitUntil } from "./cluster.ts";
 import type { Election, InstallOptions } from "./election.ts";
 import { install, installTenure, SETTLE_MS, sharedElections, WARM_UP_MS } from "./installation.ts";
 import {
   type Cell,
   type Cells,
+  cellsFrom,
   type Lines,
   measureGap,
   measureGaps,
@@ -15,6 +16,7 @@ import {
   splitOffWitness,
 } from "./measure.ts";
 import { withSlowApiServer, withSlowSyncs, withStarvedNodes } from "./slow-faults.ts";
+import { longestStall } from "./stall-row.ts";
 
 type PodFault = (leader: Pod, pods: readonly Pod[], election: Election) => Promise<void> | void;
 
@@ -46,14 +48,15 @@ export const POD_ROWS: Rows = {
   idle: async () => measureIdle(await sharedElections()),
   "delete-leader": () => onSharedPods((leader, _pods, election) => election.delete([leader])),
   "kill-leader": () => onSharedPods((leader) => signal(processesOf(leader), "SIGKILL")),
-  "freeze-leader": () => onSharedPods((leader) => freeze(processesOf(leader))),
-  "freeze-application": () => onSharedPods((leader) => freeze(processesOf(leader, ["app"]))),
+  "freeze-leader": () => onSharedPods((leader) => freeze(processesOf(leader), FREEZE_MS)),
+  "freeze-application": () => onSharedPods((leader) => freeze(processesOf(leader, ["app"]), FREEZE_MS)),
   "slow-disk": slowDisk,
   "delete-all": () => onSharedPods(deleteAll, TURN_MS),
   starvation,
   "force-delete-all": forceDeleteAll,
   "force-delete-rate": forceDeleteRate,
   "slow-api": slowApi,
+  stall: longestStall,
   "kill-application": killApplication,
   "replace-all": replaceAll,
   eviction: () => hardStop({ replicas: 1, limits: { "ephemeral-storage": String(STORAGE_LIMIT_BYTES) } }, overfillLog),
@@ -66,9 +69,8 @@ function applyFault(elections: readonly Election[], fault: PodFault, turnMs = 0)
     elections.map(async (election, index) => {
       await delay(index * turnMs);
       const pods = await election.pods();
-      const [startMs, name] = [nowMs(), election.leader()];
-      const leader = pods.find(({ metadata }) => metadata.name === name);
-      if (leader === undefined) throw new Error(`${election.name}: there was no leader before the fault`);
+      const leader = await election.leaderPod();
+      const startMs = nowMs();
       await fault(leader, pods, election);
       await delay(SETTLE_MS);
       return measureGap(election, startMs);
@@ -78,12 +80,6 @@ function applyFault(elections: readonly Election[], fault: PodFault, turnMs = 0)
 
 async function onSharedPods(fault: PodFault, turnMs = 0): Promise<Lines> {
   return { "": await applyFault(await sharedElections(), fault, turnMs) };
-}
-
-async function freeze(processes: readonly number[]): Promise<void> {
-  signal(processes, "SIGSTOP");
-  await delay(FREEZE_MS);
-  signal(processes, "SIGCONT");
 }
 
 /** tenure's workers poll as the README shows, and their sidecars survive. */
@@ -150,7 +146,7 @@ async function forceDeleteRate(): Promise<Lines> {
   const releases = gaps.filter(({ value }) => value < RELEASE_TIMEOUT_MS).length;
   const longest = gaps.reduce((a, b) => (a.value > b.value ? a : b));
   const text = `released in ${releases} of ${FORCE_DELETE_RUNS} runs; at most ${longest.text}`;
-  return { "": [{ value: releases, text }, null, null, null] };
+  return { "": cellsFrom("tenure", [{ value: releases, text }]) };
 }
 
 async function podsOf(elections: readonly Election[]): Promise<readonly Pod[]> {

@@ -47,6 +47,8 @@ func main() {
 	}
 	if *name != "" {
 		runWithClientGo(ctx, config, *namespace, *name)
+	} else if os.Getenv("TENURE_TOKEN") != "" {
+		beat(ctx, func() bool { return true }) // Under tenure-run, the program knows nothing of the election.
 	} else if *ignoresSigterm || *pollInterval > 0 {
 		runWithPolling(ctx, *pollInterval)
 	} else {
