@@ -77,7 +77,7 @@ interface Tool {
   readonly slow?: true;
 }
 
-const KUBERNETES_VERSION = "v1.37.4";
+const KUBERNETES_VERSION = "v1.38.0";
 const VERSION_PACKAGE = "k8s.io/component-base/version";
 const KUBERNETES = {
   version: KUBERNETES_VERSION,
