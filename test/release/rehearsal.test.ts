@@ -333,7 +333,7 @@ func main() {
       </repositories>
       <dependencies>
         ${dependency(mavenGroup, "tenure-spring", version)}
-        ${dependency("net.javacrumbs.shedlock", "shedlock-core", "7.12.0")}
+        ${dependency("net.javacrumbs.shedlock", "shedlock-core", "7.13.0")}
       </dependencies>
     </project>`;
     const program = `public class App {
