@@ -4,21 +4,37 @@
  */
 import { isScheduled, lacksRun } from "./command.ts";
 import type { Group } from "./group.ts";
-import type { Pod } from "./schemas.ts";
+import type { Container, Pod } from "./schemas.ts";
 
 const DIRECTORY = "/opt/tenure-secrets";
 
+/** The folder in `path` shows tenure-run whether the container names keys, without which it could not start again. */
+function secretsOf({ env, envFrom }: Container): readonly { readonly secret: object; readonly path: string }[] {
+  const whole = new Set((envFrom ?? []).flatMap(({ secretRef }) => secretRef?.name ?? []));
+  const named = new Map<string, Set<string>>();
+  for (const { valueFrom } of env ?? []) {
+    const { name, key } = valueFrom?.secretKeyRef ?? {};
+    if (name && key) named.getOrInsert(name, new Set()).add(key);
+  }
+
+  return [...whole.union(named)].toSorted().map((secretName) => {
+    const items = [...(named.get(secretName) ?? [])].map((key) => ({ key, path: key }));
+    const secret = { secretName, ...(whole.has(secretName) ? {} : { items }), optional: true, defaultMode: 0 };
+    return { secret, path: `${named.has(secretName) ? "named" : "whole"}/${secretName}` };
+  });
+}
+
 export function watchSecrets({ spec }: Pod, group: Group): void {
   if (!spec.containers.every((each) => isScheduled(each) || each.name === group.sidecar.name)) return;
+
+  let count = 0;
   for (const job of spec.containers) {
     if (!lacksRun(job) || job.env?.some(({ name }) => name === "TENURE_SECRETS")) continue;
-    const whole = (job.envFrom ?? []).flatMap(({ secretRef }) => (secretRef ? { secretName: secretRef.name } : []));
-    const keys = (job.env ?? []).flatMap(({ valueFrom }) => valueFrom?.secretKeyRef ?? []);
-    const sources = [...whole, ...keys.map(({ name, key }) => ({ secretName: name, items: [{ key, path: "value" }] }))];
-    for (const source of sources) {
-      const name = `tenure-secret-${spec.volumes?.length ?? 0}`;
-      (spec.volumes ??= []).push({ name, secret: { ...source, optional: true, defaultMode: 0 } });
-      (job.volumeMounts ??= []).push({ name, mountPath: `${DIRECTORY}/${name}`, readOnly: true });
+    const sources = secretsOf(job);
+    for (const { secret, path } of sources) {
+      const volume = { name: `tenure-secret-${count++}`, secret };
+      (spec.volumes ??= []).push(volume);
+      (job.volumeMounts ??= []).push({ name: volume.name, mountPath: `${DIRECTORY}/${path}`, readOnly: true });
     }
     if (sources.length > 0) (job.env ??= []).push({ name: "TENURE_SECRETS", value: DIRECTORY });
   }
