@@ -28,6 +28,7 @@ interface Fields extends Source, Pick<Task, "task" | "dueAt"> {
   readonly table: string;
   readonly orders: readonly number[];
   readonly id: number;
+  readonly password: string;
 }
 
 export class ServiceDatabase {
@@ -38,6 +39,8 @@ export class ServiceDatabase {
   readonly tasks: Task[] = [];
   /** A task with one of these names is busy when it begins. */
   readonly slow = new Set<TaskName>();
+  /** A task with one of these passwords cannot begin. */
+  readonly revoked = new Set<string>();
 
   readonly #server = createServer((request, response) => {
     this.#respond(request).then(
@@ -66,8 +69,15 @@ export class ServiceDatabase {
     };
   }
 
+  /** The tasks that began before an earlier one of the same name had written its last row. */
+  overlapping(tasks: readonly Task[] = this.tasks): readonly Task[] {
+    return tasks.filter(({ task, fromMs }, index) =>
+      tasks.slice(0, index).some((earlier) => earlier.task === task && fromMs < earlier.untilMs),
+    );
+  }
+
   async #respond(request: IncomingMessage): Promise<unknown> {
-    const { pod, release, task, dueAt, table, orders, id } = (await json(request)) as Fields;
+    const { pod, release, task, dueAt, table, orders, id, password } = (await json(request)) as Fields;
     const nowMs = Date.now();
 
     switch (request.url ?? "") {
@@ -84,6 +94,7 @@ export class ServiceDatabase {
       case "/crash":
         return this.crashes.push({ pod, release });
       case "/begin": {
+        if (this.revoked.has(password)) throw new Error("the password was revoked");
         const progress = { fromMs: nowMs, untilMs: nowMs, isBusy: this.slow.has(task), isFinished: false };
         return this.tasks.push({ pod, release, task, dueAt, ...progress }) - 1;
       }

@@ -11,6 +11,7 @@ import { setTimeout as delay } from "node:timers/promises";
 
 const { DATABASE_URL: url, HOSTNAME: pod, TENURE_DUE: due } = process.env;
 const { release, table } = JSON.parse(readFileSync("/app/release.json", "utf8"));
+const { password } = new URL(url);
 const STEP_MS = 250;
 
 const query = (statement, fields = {}) =>
@@ -52,7 +53,9 @@ async function worker() {
 
 /** Writes rows for as long as the test keeps this task busy. */
 async function work(task) {
-  const id = await query("begin", { task, dueAt: due * 1000 });
+  // The pod of a CronJob has the minute of its due time in its name.
+  const dueAt = due === undefined ? /-(\d{8})-/u.exec(pod)?.[1] * 60_000 : due * 1000;
+  const id = await query("begin", { task, dueAt, password });
   while (await query("row", { id })) await delay(STEP_MS);
   await query("finish", { id });
 }
