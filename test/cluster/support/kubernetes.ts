@@ -29,6 +29,7 @@ const PROGRAMS = [
   "poller.mjs",
   "recorder.mjs",
   "release.mjs",
+  "rows.mjs",
   "store.mjs",
   "stubborn.mjs",
   "task.mjs",
