@@ -34,6 +34,11 @@ volumeMounts:
 {{- end -}}
 {{- end -}}
 
+{{/* Whether the options of the chart's own workload name a lock. */}}
+{{- define "tenure.hasNamedLock" -}}
+{{- if (include "tenure.optionsOf" (dict "command" (list "tenure-run") "args" .Values.workload.runOptions) | fromJson).lock }}true{{ end -}}
+{{- end -}}
+
 {{/* The kubelet expands $(NAME) in a command, and reduces $$ to $. Takes a list: the option's name and its value. */}}
 {{- define "tenure.jsonOption" -}}
 {{- printf "--%s=%s" (first .) (toRawJson (last .)) | replace "$" "$$" -}}

@@ -13,3 +13,8 @@ Warning: the pod label tenure/eligible has the unknown value {{ $value }}, which
 {{- end }}
 {{- end }}
 {{- end -}}
+
+{{/* Whether the sidecar reads the value of a label as true. */}}
+{{- define "tenure.isOn" -}}
+{{- if regexMatch "^(?i:true|yes|on|1)$" (toString .) }}true{{ end -}}
+{{- end -}}

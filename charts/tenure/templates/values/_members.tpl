@@ -25,7 +25,7 @@ only that workload, and not the witnesses, Jobs and other workloads for which th
 {{- fail "maxMembers is set and verifyRollouts is true, but a pod that waits outside the group cannot learn the result of a trial: remove one of them" -}}
 {{- else if $workload.relay -}}
 {{- fail "maxMembers and workload.relay are set, but the relay forwards connections only between members: remove one of them" -}}
-{{- else if regexMatch `"--?lock["=]|"tenure/locks-only":"(?i:true|yes|on|1)"` (toJson (list $workload.runOptions $workload.podLabels)) -}}
+{{- else if or (include "tenure.hasNamedLock" .) (get $workload.podLabels "tenure/locks-only" | include "tenure.isOn") -}}
 {{- fail "maxMembers is set, but the workload needs named locks, which a pod that waits outside the group cannot use: remove maxMembers" -}}
 {{- end -}}
 

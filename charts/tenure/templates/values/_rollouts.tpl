@@ -11,8 +11,7 @@ verifyRollouts on for the chart's own singleton, unless a trial cannot work or w
 {{- $workload := .Values.workload -}}
 {{- if and (kindIs "invalid" .Values.verifyRollouts) $workload.singleton (include "tenure.runsWorkload" .) -}}
   {{- $isShared := or .Values.maxMembers .Values.workloads -}}
-  {{- $options := include "tenure.optionsOf" (dict "command" (list "tenure-run") "args" $workload.runOptions) | fromJson -}}
-  {{- $cannotLead := or $options.lock (hasKey $workload.podLabels "tenure/eligible") -}}
+  {{- $cannotLead := or (include "tenure.hasNamedLock" .) (hasKey $workload.podLabels "tenure/eligible") -}}
   {{- $keepsNoOldPod := and (eq $workload.kind "StatefulSet") (eq (toString .Values.replicas) "1") -}}
   {{- $needsReadyLeader := eq (toString .Values.leaderService.publishNotReadyAddresses) "false" -}}
   {{- $isOff := or $isShared $cannotLead $keepsNoOldPod $needsReadyLeader (include "tenure.hasRolloutVariable" .) -}}
