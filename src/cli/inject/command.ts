@@ -22,18 +22,28 @@ export function lacksRun(container: Container): boolean {
   return needsRun(container) && wordsOf(container)[0] === "/opt/tenure/tenure-run";
 }
 
-/** The values of each option. They end at `--` or at the program, and are empty unless tenure-run starts. */
-export function optionsOf(container: Container): Map<string, string[]> {
-  const options = new Map<string, string[]>();
-  const words = wordsOf(container).values();
-  if (basename(words.next().value ?? "") !== "tenure-run") return options;
+/** The values of each option of tenure-run. The value of a bare switch is empty. */
+export type RunOptions = ReadonlyMap<string, readonly string[]>;
 
+/** Parses the arguments of tenure-run. Its options end at `--` or at the program. */
+export function parseRunOptions(args: readonly string[]): RunOptions {
+  const options = new Map<string, string[]>();
+  const words = args.values();
   for (const word of words) {
     const [, name, value] = /^--?([^-=][^=]*)(?:=(.*))?$/su.exec(word) ?? [];
     if (name === undefined) break;
     options.getOrInsert(name, []).push(value ?? (SWITCHES.has(name) ? "" : (words.next().value ?? "")));
   }
   return options;
+}
+
+export function startsRun(container: Container): boolean {
+  return basename(wordsOf(container)[0] ?? "") === "tenure-run";
+}
+
+/** The options are empty unless the container starts tenure-run. */
+export function optionsOf(container: Container): RunOptions {
+  return parseRunOptions(startsRun(container) ? wordsOf(container).slice(1) : []);
 }
 
 export function usesNamedLock(container: Container): boolean {

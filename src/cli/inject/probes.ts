@@ -1,5 +1,6 @@
 /** Reports how long a singleton's probes hold clients in a handover, even if the program starts at once. */
 import { parseJson } from "../../base/json.ts";
+import type { RunOptions } from "./command.ts";
 import { fieldOf } from "./document.ts";
 import type { Report } from "./report.ts";
 import type { Workload } from "./workload.ts";
@@ -9,16 +10,9 @@ const MAX_HOLD_SECONDS = 10;
 /** The default of Kubernetes. */
 const DEFAULT_PERIOD_SECONDS = 10;
 
-/** Returns the last value of an option of tenure-run. */
-function valueOf(options: readonly string[], name: string): string | undefined {
-  const pattern = new RegExp(`^--?${name}(?:=|$)`, "u");
-  const index = options.findLastIndex((option) => pattern.test(option));
-  return index < 0 ? undefined : options[index]?.replace(pattern, "") || (options[index + 1] ?? "");
-}
-
 /** Returns the timing of a probe, in which 0 stands for a missing field. */
-function timingOf(options: readonly string[], kind: string): (field: string) => number {
-  const probe = parseJson(valueOf(options, `${kind}-probe`) ?? "");
+function timingOf(options: RunOptions, kind: string): (field: string) => number {
+  const probe = parseJson(options.get(`${kind}-probe`)?.at(-1) ?? "");
   return (field) => Number(fieldOf(probe, field)) || 0;
 }
 
@@ -27,13 +21,13 @@ function timingOf(options: readonly string[], kind: string): (field: string) => 
  * @param options the options of tenure-run, for a program with a relay
  * @param remedy how to pass --probe-early
  */
-export function checkProbes({ title }: Workload, options: readonly string[], remedy: string, report: Report): void {
-  if (["startup", "readiness"].every((kind) => valueOf(options, `${kind}-probe`) === undefined)) return;
+export function checkProbes({ title }: Workload, options: RunOptions, remedy: string, report: Report): void {
+  if (!options.has("startup-probe") && !options.has("readiness-probe")) return;
   const startup = timingOf(options, "startup");
   const readiness = timingOf(options, "readiness");
   const delay = Math.max(startup("initialDelaySeconds"), readiness("initialDelaySeconds"));
   const repeats = Math.max(readiness("successThreshold") - 1, 0);
-  const isEarly = !/^(?:0|f|false)$/iu.test(valueOf(options, "probe-early") ?? "false");
+  const isEarly = !/^(?:0|f|false)$/iu.test(options.get("probe-early")?.at(-1) ?? "false");
   const seconds = isEarly ? 0 : delay + repeats * (readiness("periodSeconds") || DEFAULT_PERIOD_SECONDS);
   const duration = seconds === 0 ? "only until the program responds" : `for at least ${seconds} s`;
   report.changed(title, `in each handover, the probes hold clients ${duration}`);

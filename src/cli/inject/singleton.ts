@@ -1,4 +1,5 @@
 /** Turns a workload into a singleton, whose program runs under tenure-run in one pod at a time. */
+import { optionsOf, parseRunOptions, usesNamedLock } from "./command.ts";
 import type { Group } from "./group.ts";
 import { takeHooks, takeProbes } from "./handlers.ts";
 import type { Options } from "./options.ts";
@@ -66,7 +67,7 @@ function stopOptions({ workload, program: { stopSignal } }: Singleton, options: 
     }
     return [`--stop-signal=${stopSignal}`];
   }
-  if (!options.runOptions.some((option) => /^--?stop-signal=/u.test(option))) {
+  if (!parseRunOptions(options.runOptions).has("stop-signal")) {
     report.changed(title, "a handover also stops the program's child processes (--stop-signal=SIGTERM turns this off)");
   }
   return [];
@@ -86,15 +87,13 @@ export function makeSingleton(singleton: Singleton, group: Group, options: Optio
   // If another program is given the same group by mistake, its clients must not reach this one.
   if (routes.length > 0) flags.push(`--relay-peer-port=${group.ports.relay}`, "--relay-isolate");
 
-  if (routes.length > 0 && options.runOptions.some((option) => /^--?lock=./u.test(option))) {
-    report.needs(title, "The pods' Services need the relay, which works only with the default lock. Remove --lock.");
-  }
-  if (routes.length > 0) {
-    checkProbes(workload, [...flags, ...options.runOptions], "pass --run-option=--probe-early", report);
-  }
-
   const wrapper = group.run.command ?? [];
   container.command = [...wrapper.slice(0, -1), ...flags, ...options.runOptions, "--", ...program.command];
+  if (routes.length > 0 && usesNamedLock(container)) {
+    report.needs(title, "The pods' Services need the relay, which works only with the default lock. Remove --lock.");
+  }
+  if (routes.length > 0) checkProbes(workload, optionsOf(container), "pass --run-option=--probe-early", report);
+
   mountRun(workload, container, group, { isNamed: true, hasRelay: routes.length > 0 });
   // A transfer gives the program as much time to stop as a pod deletion does.
   setDrainTimeout(pod, group, gracePeriodSecondsOf(pod));
