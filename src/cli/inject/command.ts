@@ -2,6 +2,9 @@
 import { basename } from "node:path/posix";
 import type { Container } from "./schemas.ts";
 
+export const RUN_PATH = "/opt/tenure/tenure-run";
+/** A call in a script, up to its program. The options must be plain words. */
+const CALL_IN_SCRIPT = /\/opt\/tenure\/tenure-run(?: +--?\w[\w=:./-]*(?: +\w[\w:./-]*)?)* +-- +/u;
 /** The options of tenure-run that take no value. */
 const SWITCHES = new Set(["try", "retry-failed", "probe-early", "relay-isolate"]);
 const UNIT_SECONDS: Readonly<Record<string, number>> = { ms: 1e-3, mil: 1e-3, m: 60, h: 3600, d: 86_400, w: 604_800 };
@@ -14,12 +17,30 @@ export function wordsOf({ command, args }: Container): string[] {
 export function needsRun(container: Container): boolean {
   const mounts = container.volumeMounts ?? [];
   const isMounted = mounts.some(({ mountPath }) => /^\/opt(?:\/tenure(?:\/tenure-run)?)?\/?$/u.test(mountPath));
-  return wordsOf(container).some((word) => word.includes("/opt/tenure/tenure-run")) && !isMounted;
+  return wordsOf(container).some((word) => word.includes(RUN_PATH)) && !isMounted;
 }
 
 /** Whether the container has the short form: it needs that file, and starts it. */
 export function lacksRun(container: Container): boolean {
-  return needsRun(container) && wordsOf(container)[0] === "/opt/tenure/tenure-run";
+  return needsRun(container) && wordsOf(container)[0] === RUN_PATH;
+}
+
+/** Takes one call of that file out of the command line. For a call that it cannot read, it returns placeholders. */
+export function splitAtRun(container: Container): { readonly options: string[]; readonly program: string[] } {
+  const placeholders = { options: ["OPTION..."], program: ["PROGRAM", "ARGUMENT..."] };
+  const words = wordsOf(container);
+  const start = words.findIndex((word) => word.includes(RUN_PATH));
+  const end = words.indexOf("--", start);
+  const word = words[start] ?? "";
+  const call = start > 0 ? CALL_IN_SCRIPT.exec(word)?.[0] : undefined;
+
+  let split = placeholders;
+  if (word === RUN_PATH && end > 0) {
+    split = { options: words.slice(start + 1, end), program: words.toSpliced(start, end - start + 1) };
+  } else if (call !== undefined) {
+    split = { options: call.trim().split(/ +/u).slice(1, -1), program: words.with(start, word.replace(call, "")) };
+  }
+  return split.program.some((each) => each.includes(RUN_PATH)) ? placeholders : split;
 }
 
 /** The values of each option of tenure-run. The value of a bare switch is empty. */

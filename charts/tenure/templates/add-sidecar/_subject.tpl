@@ -6,7 +6,7 @@ Reads a workload once. Every check and every addition takes the resulting *subje
   related   under tenure.addSidecar, the result of tenure.indexObjects
   isOwn     whether it is this chart's own workload
 
-It adds `pod`, `labels`, `account`, `isJob`, `isHook`, `hasChosenTime`, `jobSeconds` and these lists:
+It adds `pod`, `labels`, `account`, `isJob`, `isHook`, `isVerified`, `hasChosenTime`, `jobSeconds` and these lists:
 
   containers  for each one: `name`, `spec`, `isInit`, `isRunning`, `isShort`, `isUnderLock`, `options` and `maxHold`
   short       those that get tenure-run: a parent's in the short form, and this chart's own singleton
@@ -19,6 +19,7 @@ It adds `pod`, `labels`, `account`, `isJob`, `isHook`, `hasChosenTime`, `jobSeco
 {{- $_ = set . "account" (include "tenure.podAccount" .workload) -}}
 {{- $_ = set . "isJob" (include "tenure.isJob" .workload) -}}
 {{- $_ = set . "isHook" (and .isJob (include "tenure.hookTool" .workload)) -}}
+{{- $_ = set . "isVerified" (get .labels "tenure/verify-rollouts" | include "tenure.isOn") -}}
 
 {{- $containers := list -}}
 {{- $short := list -}}

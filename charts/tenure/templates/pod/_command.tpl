@@ -20,6 +20,32 @@ a container.
 {{- end -}}
 
 {{/*
+Takes one call of /opt/tenure/tenure-run out of the command line, and returns its `options` and the remaining `program` as
+JSON. In a script, the options must be plain words. For any other command line, both are placeholders.
+*/}}
+{{- define "tenure.splitAtRun" -}}
+{{- $inScript := `/opt/tenure/tenure-run( +--?\w[\w=:./-]*( +\w[\w:./-]*)?)* +-- +` -}}
+{{- $options := list -}}
+{{- $program := list -}}
+{{- $part := "launcher" -}}
+{{- range $word := concat (.command | default list) (.args | default list) | toStrings -}}
+  {{- if eq $part "options" -}}
+    {{- if eq $word "--" }}{{ $part = "program" }}{{ else }}{{ $options = append $options $word }}{{ end -}}
+  {{- else if and (eq $part "launcher") (eq $word "/opt/tenure/tenure-run") -}}
+    {{- $part = "options" -}}
+  {{- else if and (eq $part "launcher") $program (regexMatch $inScript $word) -}}
+    {{- $options = regexFindAll `\S+` (regexFind $inScript $word) -1 | rest | initial -}}
+    {{- $program = append $program (regexSplit $inScript $word 2 | join "") -}}
+    {{- $part = "program" -}}
+  {{- else -}}
+    {{- $program = append $program $word -}}
+  {{- end -}}
+{{- end -}}
+{{- $isClear := and (eq $part "program") (not (contains "/opt/tenure/tenure-run" (join " " $program))) -}}
+{{- $isClear | ternary (dict "options" $options "program" $program) (dict "options" (list "OPTION...") "program" (list "PROGRAM" "ARGUMENT...")) | toJson -}}
+{{- end -}}
+
+{{/*
 The options of tenure-run as JSON, with the list of values for each name. They end at `--` or at the program, and are
 empty if the container starts something else.
 */}}
