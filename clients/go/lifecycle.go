@@ -37,7 +37,7 @@ func (h *Hold) tryStart(parent context.Context, ticket backend.Ticket, options h
 	h.ctx, h.cancel = context.WithCancelCause(context.WithValue(context.WithoutCancel(parent), holdMarker{h}, true))
 	localHolds.Store(lockKey{h.source, h.grant.Name}, h)
 	if pauses, ok := h.source.(backend.PauseDetector); ok {
-		h.pauses = pauses
+		h.pauses, h.pauseRule = pauses, backend.RuleOf(h.source)
 		pauses.StartHeartbeat()
 	}
 	if options.extendsDrain {

@@ -30,8 +30,8 @@ type pausedBackend struct {
 	request backend.Request
 	outcome backend.Outcome
 	logged  strings.Builder
-	// supervises is set before the first request.
-	supervises bool
+	// rule can be replaced before the first request.
+	rule *backend.PauseRule
 
 	mu            sync.Mutex
 	last, longest backend.Pause
@@ -41,7 +41,7 @@ func (b *pausedBackend) StartHeartbeat() {}
 func (b *pausedBackend) StopHeartbeat()  {}
 func (b *pausedBackend) Renew()          {}
 
-func (b *pausedBackend) IsSupervisor() bool { return b.supervises }
+func (b *pausedBackend) PauseRule() *backend.PauseRule { return b.rule }
 
 func (b *pausedBackend) Close(outcome backend.Outcome, _ backend.Delivery) { b.outcome = outcome }
 
@@ -89,7 +89,7 @@ func (b *pausedBackend) pause(hold *Hold, length time.Duration) {
 
 func withPauses(t *testing.T, test func(*testing.T, *pausedBackend)) {
 	synctest.Test(t, func(t *testing.T) {
-		b := new(pausedBackend)
+		b := &pausedBackend{rule: backend.LibraryRule}
 		backend.Fakes.Store(pausedURL, b)
 		defer backend.Fakes.Delete(pausedURL)
 		log.SetOutput(&b.logged)
@@ -170,23 +170,42 @@ func TestTimeOfALossWithoutAResponse(t *testing.T) {
 	}
 }
 
+func TestSupervisorKeepsAHoldThatIsRenewedAfterAPause(t *testing.T) {
+	withPauses(t, func(t *testing.T, b *pausedBackend) {
+		b.rule = backend.SupervisorRule
+		hold := acquirePaused(t, Lock{})
+		for range 2 {
+			b.pause(hold, 1700*ms)
+			time.Sleep(90 * ms)
+			b.send(backend.Renewed)
+			expectEqual(t, "loss", hold.Err(), nil)
+		}
+
+		renewedAt := time.Now()
+		<-hold.Context().Done()
+		expectEqual(t, "later loss", time.Since(renewedAt), 1500*ms)
+		expectEqual(t, "its cause", context.Cause(hold.Context()), errNotRenewed)
+	})
+}
+
 func TestSupervisorWaitsForAThirdOfTheTimeLeft(t *testing.T) {
 	type pauses = []time.Duration
 	for name, test := range map[string]struct {
-		pauses        pauses
-		since, lostAt time.Duration
+		pauses                  pauses
+		stopTime, since, lostAt time.Duration
 	}{
-		"no pause":             {nil, 0, 1500 * ms},
-		"early pause":          {pauses{1100 * ms}, 0, 1500 * ms},
-		"before the stop time": {pauses{1400 * ms}, 1500 * ms, 1600 * ms},
-		"after the stop time":  {pauses{1700 * ms}, 1700 * ms, 1800 * ms},
-		"further pause":        {pauses{1700 * ms, 60 * ms}, 1700 * ms, 1800 * ms},
-		"at the deadline":      {pauses{2000 * ms}, 2000 * ms, 2000 * ms},
-		"after the deadline":   {pauses{6000 * ms}, 6000 * ms, 6000 * ms},
+		"no pause":             {nil, 0, 0, 1500 * ms},
+		"early pause":          {pauses{1100 * ms}, 0, 0, 1500 * ms},
+		"before the stop time": {pauses{1400 * ms}, 0, 1500 * ms, 1600 * ms},
+		"after the stop time":  {pauses{1700 * ms}, 0, 1700 * ms, 1800 * ms},
+		"long stop time":       {pauses{1010 * ms}, 990 * ms, 1010 * ms, 1310 * ms},
+		"further pause":        {pauses{1700 * ms, 60 * ms}, 0, 1700 * ms, 1800 * ms},
+		"at the deadline":      {pauses{2000 * ms}, 0, 2000 * ms, 2000 * ms},
+		"after the deadline":   {pauses{6000 * ms}, 0, 6000 * ms, 6000 * ms},
 	} {
 		withPauses(t, func(t *testing.T, b *pausedBackend) {
-			b.supervises = true
-			hold, start := acquirePaused(t, Lock{}), time.Now()
+			b.rule = backend.SupervisorRule
+			hold, start := acquirePaused(t, Lock{StopTime: test.stopTime}), time.Now()
 			for _, length := range test.pauses {
 				b.pause(hold, length)
 			}
@@ -203,7 +222,7 @@ func TestSupervisorWaitsForAThirdOfTheTimeLeft(t *testing.T) {
 
 func TestSlightlyLaterDeadlineDoesNotRestartASupervisorsWait(t *testing.T) {
 	withPauses(t, func(t *testing.T, b *pausedBackend) {
-		b.supervises = true
+		b.rule = backend.SupervisorRule
 		hold, start := acquirePaused(t, Lock{}), time.Now()
 		b.pause(hold, 1700*ms)
 		time.Sleep(80 * ms)
@@ -275,7 +294,9 @@ func TestSurvivedPauseDoesNotExplainALaterLoss(t *testing.T) {
 func TestPausePostponesAnOverrunExceptInASupervisor(t *testing.T) {
 	for renews, delay := range map[bool]time.Duration{true: 2000 * ms, false: 0} {
 		withPauses(t, func(t *testing.T, b *pausedBackend) {
-			b.supervises = !renews
+			if !renews {
+				b.rule = backend.SupervisorRule
+			}
 			overrun := make(chan struct{})
 			hold, start := acquirePaused(t, Lock{OnOverrun: func() { close(overrun) }}), time.Now()
 			b.pause(hold, 3000*ms)

@@ -9,20 +9,8 @@ import (
 	"time"
 )
 
-const (
-	// The interval between beats bounds the error in the length of a pause. Each beat wakes several threads.
-	defaultBeatInterval = 100 * time.Millisecond
-	minBeatInterval     = 25 * time.Millisecond
-	maxBeatInterval     = 250 * time.Millisecond
-	// A renewal counts as a beat, and at the default heartbeat interval only one more falls between two renewals.
-	beatsPerLease = 7
-	// A supervisor's beats are further apart than its renewals, so its timer fires only when those fail.
-	supervisorBeatsPerLease = 3
-	// A beat that is later than pauseThreshold indicates a pause rather than ordinary scheduling delay.
-	pauseThreshold = 100 * time.Millisecond
-	// MaxResponseWait is the longest wait for the sidecar after a pause.
-	MaxResponseWait = time.Second
-)
+// defaultBeatInterval applies until the lease is known.
+const defaultBeatInterval = 100 * time.Millisecond
 
 // Pause is a period in which this process did not run.
 type Pause struct {
@@ -37,21 +25,20 @@ type PauseDetector interface {
 	StopHeartbeat()
 	LastPause() Pause
 	LongestPauseSince(time.Time) Pause
-	IsSupervisor() bool
 }
 
 // Heartbeat detects pauses for all holds of a backend. It uses one timer and no goroutine, and only while it has users.
 type Heartbeat struct {
 	// OnPause is called in its own goroutine after each pause.
 	OnPause func()
-	// Supervises is true if the work is a child process, which cannot check its deadline.
-	Supervises bool
+	// Rule is nil for LibraryRule.
+	Rule *PauseRule
 
 	mu    sync.Mutex
 	users int
 	timer *time.Timer
-	// leaseInterval is zero until SetLease is called.
-	leaseInterval time.Duration
+	// lease is zero until SetLease is called.
+	lease time.Duration
 	// seenAt is the latest time at which the process is known to have run.
 	seenAt time.Time
 	last   Pause
@@ -59,8 +46,8 @@ type Heartbeat struct {
 	longest []Pause
 }
 
-// IsSupervisor returns Supervises.
-func (h *Heartbeat) IsSupervisor() bool { return h.Supervises }
+// PauseRule returns the rule for this detector and its holds.
+func (h *Heartbeat) PauseRule() *PauseRule { return cmp.Or(h.Rule, LibraryRule) }
 
 // StartHeartbeat adds a user, which must call StopHeartbeat.
 func (h *Heartbeat) StartHeartbeat() {
@@ -85,17 +72,13 @@ func (h *Heartbeat) StopHeartbeat() {
 func (h *Heartbeat) SetLease(lease time.Duration) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	interval := min(max(lease/beatsPerLease, minBeatInterval), maxBeatInterval)
-	if h.Supervises {
-		interval = lease / supervisorBeatsPerLease
-	}
 	if h.users > 0 {
 		h.observe()
 		// After Reset, the runtime would still wake its threads at the time for which the timer was set before.
 		h.timer.Stop()
-		h.timer = time.AfterFunc(interval, h.beat)
+		h.timer = time.AfterFunc(h.PauseRule().Interval.Of(lease), h.beat)
 	}
-	h.leaseInterval = interval
+	h.lease = lease
 }
 
 // LastPause returns the latest pause, or the zero value. Goroutines resume in any order, so it also detects a pause
@@ -133,11 +116,16 @@ func (h *Heartbeat) beat() {
 	}
 }
 
-func (h *Heartbeat) interval() time.Duration { return cmp.Or(h.leaseInterval, defaultBeatInterval) }
+func (h *Heartbeat) interval() time.Duration {
+	if h.lease == 0 {
+		return defaultBeatInterval
+	}
+	return h.PauseRule().Interval.Of(h.lease)
+}
 
 func (h *Heartbeat) observe() {
 	now := time.Now()
-	if gap := now.Sub(h.seenAt); gap > h.interval()+pauseThreshold {
+	if gap := now.Sub(h.seenAt); gap > h.interval()+h.PauseRule().Threshold.Of(h.lease) {
 		h.last = Pause{End: now, Length: gap}
 		h.longest = append(slices.DeleteFunc(h.longest, func(p Pause) bool { return p.Length <= gap }), h.last)
 		go h.OnPause()

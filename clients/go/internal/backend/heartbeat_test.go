@@ -70,3 +70,23 @@ func TestHeartbeatDetectsEveryPauseThatCanReachTheStopTime(t *testing.T) {
 		})
 	}
 }
+
+func TestSupervisorTellsThrottlingFromAStall(t *testing.T) {
+	// These are the usable parts of leases of 2, 5 and 10 s.
+	for _, lease := range []time.Duration{1636 * time.Millisecond, 4090 * time.Millisecond, 8181 * time.Millisecond} {
+		throttled, stalled := lease/3+200*time.Millisecond, lease/2
+		for gap, isPause := range map[time.Duration]bool{throttled: false, stalled: true} {
+			synctest.Test(t, func(t *testing.T) {
+				heartbeat := Heartbeat{OnPause: func() {}, Rule: SupervisorRule}
+				heartbeat.StartHeartbeat()
+				defer heartbeat.StopHeartbeat()
+				heartbeat.SetLease(lease)
+				heartbeat.timer.Stop()
+				time.Sleep(gap)
+				if got := heartbeat.LastPause().Length > 0; got != isPause {
+					t.Errorf("%v between two beats, with a lease of %v: got a pause: %v", gap, lease, got)
+				}
+			})
+		}
+	}
+}

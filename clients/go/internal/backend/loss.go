@@ -44,7 +44,7 @@ func CauseOf(err error) Cause {
 	return OtherCause
 }
 
-// PostponedLoss is a supervisor's loss that waited for a renewal in vain, from Since on.
+// PostponedLoss is a loss that has followed a wait for a renewal. Since is the start of that wait.
 type PostponedLoss struct {
 	Loss  error
 	Since time.Time

@@ -12,7 +12,7 @@ type supervisorKey struct{}
 // cannot check the deadline, so no pause postpones its loss beyond that, and it loses the lock once the sidecar exits.
 func Supervise(ctx context.Context, address, program string) context.Context {
 	client := newClient(address, program)
-	client.Supervises = true
+	client.isSupervisor, client.Rule = true, backend.SupervisorRule
 	return context.WithValue(ctx, supervisorKey{}, client)
 }
 
