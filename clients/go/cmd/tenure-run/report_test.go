@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 )
@@ -25,6 +26,36 @@ func TestAFailedProbeIsReportedBeforeTheExit(t *testing.T) {
 		reported := (time.Duration(r.pending.StartTimeoutMs) * time.Millisecond).Truncate(time.Hour)
 		if !isWoken || r.pending.State != "not-ready" || reported != timeout {
 			t.Errorf("the report is %+v (sent: %v), want not-ready and %v", r.pending, isWoken, timeout)
+		}
+	}
+}
+
+func TestAProgramIsReportedAsReadyOnlyAfterEachProbeHasPassed(t *testing.T) {
+	for events, want := range map[string]string{
+		"ready":                     "starting",
+		"alive":                     "starting",
+		"ready alive":               "ready",
+		"alive ready":               "ready",
+		"ready unready alive":       "not-ready",
+		"ready failed alive":        "not-ready",
+		"alive ready restart ready": "starting",
+		"restart ready alive":       "starting",
+	} {
+		r := &reporter{changed: make(chan struct{}, 1)}
+		r.starting(7, time.Hour)
+		actions := map[string]func(){
+			"alive": r.awaitLiveness(), "failed": r.failed,
+			"ready": func() { r.setReady(true) }, "unready": func() { r.setReady(false) },
+			"restart": func() {
+				r.starting(8, time.Hour)
+				r.awaitLiveness()
+			},
+		}
+		for event := range strings.FieldsSeq(events) {
+			actions[event]()
+		}
+		if r.pending.State != want {
+			t.Errorf("%s: got the state %s, want %s", events, r.pending.State, want)
 		}
 	}
 }
