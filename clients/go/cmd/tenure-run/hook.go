@@ -47,7 +47,11 @@ func parseHook(text string, namedPorts map[string]string) (*hook, error) {
 	if h.Sleep != nil {
 		return h, nil
 	}
-	return h, (&probe{Exec: h.Exec, HTTPGet: h.HTTPGet}).validateHandler(namedPorts)
+	err := (&probe{Exec: h.Exec, HTTPGet: h.HTTPGet}).validateHandler(namedPorts)
+	if h.HTTPGet != nil {
+		h.HTTPGet.Protocol = "" // The kubelet applies this field only to probes.
+	}
+	return h, err
 }
 
 func (h *hook) gracePeriod() time.Duration {

@@ -68,6 +68,11 @@ func TestInvalidProbes(t *testing.T) {
 		`{"httpGet":{"port":80},"tcpSocket":{"port":80}}`: "exactly one of",
 		`{"httpGet":{"port":80},"periodSeconds":-1}`:      "must not be negative",
 		`{"httpGet":{"port":80},"successThreshold":2}`:    "--startup-probe: successThreshold must be 1",
+
+		`{"httpGet":{"port":80,"protocol":"h2c"}}`:                    `HTTP1 or HTTP2, not "h2c"`,
+		`{"httpGet":{"port":80,"protocol":2}}`:                        "cannot be a JSON number",
+		`{"httpGet":{"port":80,"protocol":"HTTP2","scheme":"HTTPS"}}`: "requires the scheme HTTP",
+		`{"grpc":{"port":80,"mode":"tls"}}`:                           `Plaintext or TLS, not "tls"`,
 	} {
 		_, err := parseOptions([]string{"--startup-probe", text, "true"}, testNow)
 		expectError(t, text, err, want)
