@@ -4,15 +4,11 @@ package controller
 
 import (
 	"context"
-	"slices"
-	"strings"
 
 	tenure "example.com/tenure/clients/go"
+	"example.com/tenure/clients/go/internal/backend"
 	"sigs.k8s.io/controller-runtime/pkg/manager"
 )
-
-// plannedReasons are the reasons for a loss after which the sidecar waits for the holder, as they end a hold's error.
-var plannedReasons = []string{"(draining)", "(ineligible)", "(revoked)"}
 
 // ConfigureContext is like [Configure], and also makes a planned handover a graceful stop. Pass the context that it
 // returns to the manager's Start:
@@ -37,10 +33,7 @@ func ConfigureContext(parent context.Context, options *manager.Options) (context
 // whether it has. The client extends the deadline meanwhile, and ends a process that outlasts it.
 func (l *lock) stopForHandover(hold *tenure.Hold) bool {
 	loss := hold.Err()
-	if l.stop == nil || loss == nil {
-		return false
-	}
-	if !slices.ContainsFunc(plannedReasons, func(reason string) bool { return strings.HasSuffix(loss.Error(), reason) }) {
+	if l.stop == nil || backend.CauseOf(loss) != backend.HandedOver {
 		return false
 	}
 	l.stop(loss)

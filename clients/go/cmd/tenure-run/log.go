@@ -67,16 +67,13 @@ func awaitLog(timeout time.Duration) {
 }
 
 // operator reads what the client has to say.
-type operator struct {
-	slog.Handler
-	hasAttempts bool
-}
+type operator struct{ slog.Handler }
 
 func (operator) Enabled(context.Context, slog.Level) bool { return true }
 
-func (o operator) Handle(_ context.Context, record slog.Record) error {
+func (operator) Handle(_ context.Context, record slog.Record) error {
 	if record.Level == slog.LevelWarn {
-		say("warning: %s", withRetryHint(words(record.Message), o.hasAttempts))
+		say("warning: %s", words(record.Message))
 		return nil
 	}
 	say("%s", words(record.Message))

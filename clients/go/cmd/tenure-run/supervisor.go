@@ -71,7 +71,7 @@ func (s *supervisor) supervise(ctx context.Context, o *options) int {
 	if !s.isJob {
 		say("waiting for the lock")
 	}
-	slog.SetDefault(slog.New(operator{hasAttempts: o.attempts > 0}))
+	slog.SetDefault(slog.New(operator{}))
 	ctx = sidecar.Supervise(ctx, o.relay.SidecarURL, o.command[0])
 	// The second half of the time is for the kernel: it has to end what does not stop, on a node that may be busy.
 	lock := tenure.Lock{Name: o.lock, Keep: o.keepTime(), StopTime: 2 * o.stopTime}
