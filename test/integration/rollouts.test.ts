@@ -1,6 +1,7 @@
 /** Verified rollouts of simulated workloads (docs/internals/rollouts.md). */
 import { describe, expect, it } from "vitest";
 import { present } from "../../src/base/assert.ts";
+import { MAX_REVISION_PODS } from "../../src/base/limits.ts";
 import { diagnose } from "../../src/cli/diagnose.ts";
 import { START_TIMEOUT_MS, TRIAL_MS } from "../simulation/rollouts/application.ts";
 import { RolloutCluster } from "../simulation/rollouts/cluster.ts";
@@ -210,6 +211,19 @@ describe("a failed revision", () => {
     await cluster.run(20_000);
     await cluster.addPod(cluster.workload, CRASHING);
     await cluster.run(40_000);
+    expectStalled(cluster);
+  });
+
+  it("is not tried again by a late pod, however many pods it has", async () => {
+    const cluster = await RolloutCluster.of(2, V1);
+    cluster.isPaused = true;
+    // The pod with the last name gets the trial, because the others do not request leadership yet.
+    for (let count = 0; count < MAX_REVISION_PODS; count += 1) await cluster.addPod(cluster.workload, SILENT);
+    await cluster.addPod(cluster.workload, CRASHING);
+    await cluster.until("the failure", () => cluster.verdicts("v2").join() === "failed" && cluster.serving === "v1");
+
+    await cluster.addPod(cluster.workload, CRASHING);
+    await cluster.run(30_000);
     expectStalled(cluster);
   });
 
@@ -543,6 +557,8 @@ describe("a proven revision", () => {
     const pod = await cluster.addPod(cluster.workload, CRASHING_LATER);
     await cluster.run(60_000);
     expect([cluster.drains("trial"), pod.starts, pod.isReady]).toEqual([1, 0, false]);
+    // A sidecar of 0.20.0 recognizes a revoked proof by this ending.
+    expect(cluster.statusIn(pod, "v2")?.reason).toMatch(/after a successful trial$/u);
   });
 
   it("stays failed if its stalled leader returns", async () => {

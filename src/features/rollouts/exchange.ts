@@ -91,9 +91,9 @@ export class VerdictExchange {
     const all = [{ member: self, revision: revisions.revision, leaving: view.leaving }, ...view.peers];
     return revisions.records.flatMap(({ revision, pod: judge }) => {
       const names = all.filter((pod) => pod.revision === revision && !pod.leaving).map(({ member }) => member.name);
-      // The pod that has reached the verdict comes first, because its absence starts another trial.
-      const pods = [...new Set([...names.filter((name) => name === judge), ...names.toSorted()])];
-      return names.length === 0 ? [] : { revision, pods: pods.slice(0, MAX_REVISION_PODS) };
+      // The pod that reached the verdict is always listed, because its absence starts another trial.
+      const ranked = new Set([...names.filter((name) => name === judge), ...names.toSorted()]);
+      return ranked.size === 0 ? [] : { revision, pods: [...ranked].slice(0, MAX_REVISION_PODS).toSorted() };
     });
   }
 }
