@@ -5,6 +5,7 @@ import { dirname, join } from "node:path";
 import { promisify } from "node:util";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { readNames } from "../../scripts/release/names.ts";
+import { faultOf, parse, patched } from "../mutants/mutant.ts";
 import { missingProgram } from "../support/example-worker.ts";
 import { LocalGroup } from "../support/local-group.ts";
 import { createTemporaryDirectory } from "../support/temporary-directory.ts";
@@ -17,6 +18,8 @@ const WITH_CGO = { CGO_ENABLED: "1", CC: "gcc" };
 const modulesWithTests = globSync("**/go.mod", { cwd: CLIENT })
   .map((file) => dirname(file))
   .filter((module) => globSync("**/*_test.go", { cwd: join(CLIENT, module) }).length > 0);
+
+const MUTANTS = parse(readFileSync(join(import.meta.dirname, "go-mutants.txt"), "utf8"));
 
 /** Returns the standard output. If the command fails, the error contains all of its output. */
 async function run(cwd: string, env: NodeJS.ProcessEnv, program: string, ...args: readonly string[]): Promise<string> {
@@ -73,6 +76,26 @@ describe("the Go client", () => {
     context.skip(missing !== null, `needs ${missing}`);
     const args = ["test", "-race", "-count=1", "-skip=^TestSidecar", "./..."];
     expect(await run(join(CLIENT, module), WITH_CGO, "go", ...args)).toMatch(/^ok\s/mu);
+  });
+
+  it.for(MUTANTS)("has a test that kills the mutant: $name", async ({ patches }, context) => {
+    const missing = missingProgram(["go"]);
+    context.skip(missing !== null, `needs ${missing}`);
+    const directory = await createTemporaryDirectory();
+    onTestFinished(() => directory.remove());
+
+    const replacements = patches.map((patch, index) => {
+      expect(faultOf(CLIENT, patch)).toBeNull();
+      const original = join(CLIENT, patch.file);
+      const variant = join(directory.path, `${index}.go`);
+      writeFileSync(variant, patched(readFileSync(original, "utf8"), patch));
+      return [original, variant] as const;
+    });
+    const overlay = join(directory.path, "overlay.json");
+    writeFileSync(overlay, JSON.stringify({ Replace: Object.fromEntries(replacements) }));
+
+    const args = ["test", `-overlay=${overlay}`, "-vet=off", "-run=Supervisor", ".", "./internal/backend"];
+    await expect(run(CLIENT, {}, "go", ...args)).rejects.toThrow("--- FAIL");
   });
 
   it("has no data race with a real sidecar", async (context) => {

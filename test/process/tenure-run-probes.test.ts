@@ -86,6 +86,18 @@ describe.skipIf(NEEDS !== "")(`tenure-run's probes${NEEDS}`, () => {
     expect(singleton.output).not.toContain("stopping");
   });
 
+  it("keep a program from counting as ready until its liveness probe has passed", async () => {
+    const liveness = probe("liveness", { ...shell('test -e "$1"', file("alive")), initialDelaySeconds: 1_000 });
+    const singleton = run([liveness, probe("readiness", shell("true")), ...SLEEPER]);
+    const state = async (): Promise<unknown> => (await group.member("app-0").cluster()).program?.state;
+    await waitForOutput(singleton, "the program is ready");
+    await delay(TWO_PERIODS_MS);
+    expect(await state()).toBe("starting");
+
+    writeFileSync(file("alive"), "");
+    await waitFor(async () => expect(await state()).toBe("ready"));
+  });
+
   it("run neither in a standby pod nor while the program shuts down", async () => {
     const failsAfterSigterm = { ...shell('test ! -e "$1"', file("stopping")), failureThreshold: 1 };
     const shutDown = `touch ${file("stopping")}; until test -e ${file("finish")}; do sleep 0.1; done; exit 5`;
