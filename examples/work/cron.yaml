@@ -1,6 +1,6 @@
 # Chart values for the job in crontab: helm install shop charts/tenure -f examples/work/cron.yaml
 lease:
-  duration: 5s # a longer stall of the node interrupts the run
+  duration: 5s # a run outlasts a stall of about half of this
 stopping:
   applicationSeconds: 1860 # longer than --max-hold, so that a deployment waits for an attempt in progress
 workload:
