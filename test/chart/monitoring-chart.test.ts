@@ -65,7 +65,9 @@ describe("monitoring in the chart", () => {
       sourceLabels: [`__meta_kubernetes_pod_label_${String(label).replaceAll(/\W/gu, "_")}`],
       targetLabel: "group",
     });
-    expect(JSON.stringify(at(pods, "spec", "template", "spec"))).toContain('"name":"ops","containerPort":9464');
+    expect(at(pods, "spec", "template", "spec", "initContainers", 0, "ports")).toContainEqual(
+      expect.objectContaining({ name: "ops", containerPort: 9464 }),
+    );
   });
 
   it("can create the monitor in another namespace and still select the release's pods", () => {
