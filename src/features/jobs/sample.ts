@@ -1,5 +1,6 @@
 /** What a scrape reports of the job records, and which jobs get the limited number of series. */
 import { MAX_JOB_CLOCK_LEAD_MS, MAX_JOB_KEEP_MS, MAX_METRIC_JOBS } from "../../base/limits.ts";
+import { pendingDueAt } from "../../core/job-records/next-due.ts";
 import { withResult } from "../../core/job-records/results.ts";
 import { isPaused } from "../../core/job-records/steering.ts";
 import type { JobRecord } from "../../core/job-records/table.ts";
@@ -74,9 +75,8 @@ function labeledJobs(records: readonly JobRecord[], now: number): readonly JobRe
     .map(({ record }) => record);
 }
 
-/** How long ago the job should have started again. A start after its next due time comes from another scheduler. */
+/** How long ago the job should have started again. */
 function idleMsOf(record: JobRecord, now: number): number {
   if (isPaused(record)) return 0;
-  const { nextDue, startedAt } = record;
-  return now - (nextDue !== undefined && nextDue.at > startedAt ? nextDue.at : startedAt + MAX_JOB_KEEP_MS);
+  return now - (pendingDueAt(record) ?? record.startedAt + MAX_JOB_KEEP_MS);
 }

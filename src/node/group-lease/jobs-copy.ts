@@ -1,7 +1,7 @@
 /** The copy of the job records that every write of the Lease carries, for the next group (J19). */
 import { inDoubt } from "../../core/job-records/doubt.ts";
 import { mergeRecords } from "../../core/job-records/merge.ts";
-import { isScheduled } from "../../core/job-records/next-due.ts";
+import { hasActiveSchedule } from "../../core/job-records/next-due.ts";
 import { isRunning, type JobRecord, JobTable } from "../../core/job-records/table.ts";
 import type { Effects } from "../../core/raft/effect.ts";
 import type { GroupRecord } from "../../ports/group-lease.ts";
@@ -23,7 +23,7 @@ export function withJobsCopy(
   const others = jobs.filter((job) => isOtherRun(job, wallMs));
   const latest = isJobPod ? others : others.filter(({ state }) => isRunning(state)).slice(-MAX_OTHER_RUNS);
 
-  const copied = [...jobs.filter((job) => isScheduled(job, wallMs)), ...latest];
+  const copied = [...jobs.filter((job) => hasActiveSchedule(job, wallMs)), ...latest];
   return copied.length === 0 ? record : { ...record, jobsCopy: { writtenAt: wallMs, jobs: copied } };
 }
 
@@ -36,14 +36,14 @@ export function changesOtherRun(batch: readonly Effects[], wallMs: () => number)
 
 /** Only a due time tells a retry from the next run. */
 function isOtherRun(job: JobRecord, wallMs: number): boolean {
-  return job.dueAt !== null && !isScheduled(job, wallMs);
+  return job.dueAt !== null && !hasActiveSchedule(job, wallMs);
 }
 
 /** Returns the first records of a group whose predecessor has expired, or was released by an operator. */
 export function recoveredJobs(lost: GroupRecord | null, carried: readonly JobRecord[], wallMs: number): JobRecord[] {
   const untilMs = doubtEnd(lost, wallMs);
   const records = merged(new JobTable(carried), lost?.jobsCopy?.jobs ?? [], wallMs);
-  return records.map((record) => (isScheduled(record, wallMs) ? inDoubt(record, untilMs) : record));
+  return records.map((record) => (hasActiveSchedule(record, wallMs) ? inDoubt(record, untilMs) : record));
 }
 
 /**
