@@ -69,8 +69,11 @@ describe("LockRegister", () => {
     expect(register.latest?.claim).toBe(MAX_HISTORY + 3);
   });
 
-  it("reaches the same state from the same entries", () => {
-    expect(registerWith(1, 4, 9).state).toEqual(registerWith(1, 4, 9).state);
+  it("reaches the same state from a snapshot as from all entries", () => {
+    const restored = new LockRegister(1_000, registerWith(1, 4).state, MAX_HISTORY);
+    restored.claim(logIndex(9), term(1), memberAt(0));
+    expect(restored.state).toEqual(registerWith(1, 4, 9).state);
+    expect(restored.state.map(({ token }) => token)).toEqual([1_009, 1_004, 1_001]);
   });
 
   it("does not mutate a state that it has returned", () => {
