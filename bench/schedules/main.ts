@@ -1,6 +1,7 @@
 /**
  * Measures schedules beside pg-boss on PostgreSQL: the delay of a run, its restart after a kill, the cost of waiting,
  * and a thousand jobs that are due together. Run it with `npm run build && node bench/schedules/main.ts`.
+ * `--single-job` and `--pod-deaths` each select a shorter measurement instead.
  */
 import { execFileSync } from "node:child_process";
 import { cpSync, writeFileSync } from "node:fs";
@@ -21,7 +22,6 @@ import type { Start, Workload } from "./worker.ts";
 const MINUTE_MS = 60_000;
 const MINUTELY = "* * * * *";
 const TIMED_JOBS = 10;
-const KILLS = 6;
 /** The waits of a new schedule grow to their full length within this time. */
 const WARM_UP_MS = 2 * MINUTE_MS;
 
@@ -29,12 +29,15 @@ const { values: flags } = parseArgs({
   options: {
     minutes: { type: "string", default: "5" },
     "single-job": { type: "boolean", default: false },
+    "pod-deaths": { type: "boolean", default: false },
+    kills: { type: "string", default: "6" },
     // These two apply to the single job. The baseline is the dist/main.js of another version.
     runs: { type: "string", default: "100" },
     baseline: { type: "string" },
   },
 });
 const minutes = Number(flags.minutes);
+const kills = Number(flags.kills);
 
 class Replica extends Singleton {
   readonly sidecar: Sidecar | null;
@@ -117,33 +120,88 @@ async function measureSingleJob(label: string, main: string, file: string): Prom
   return withGroup(measure, { env, main });
 }
 
-/** On tenure, every second kill also takes the sidecar. pg-boss has no sidecar, so both cases are the same. */
-async function measureRestarts(label: string, workload: Workload, group: LocalGroup | null): Promise<Row[]> {
-  let replicas = await startReplicas(workload, group);
-  const findRunner = (): Promise<Replica> => until("a run", () => replicas.find(({ starts }) => starts.length > 0));
-  const seconds = { process: [] as number[], pod: [] as number[] };
+/** Three replicas of an endless job. */
+class Restarts {
+  readonly #workload: Workload;
+  readonly #group: LocalGroup | null;
+  #replicas: readonly Replica[];
 
-  for (let kill = 0; kill < (group === null ? 1 : 2) * KILLS; kill += 1) {
-    const runner = await findRunner();
+  constructor(workload: Workload, group: LocalGroup | null, replicas: readonly Replica[]) {
+    this.#workload = workload;
+    this.#group = group;
+    this.#replicas = replicas;
+  }
+
+  static async start(workload: Workload, group: LocalGroup | null): Promise<Restarts> {
+    return new Restarts(workload, group, await startReplicas(workload, group));
+  }
+
+  /** Resolves at a random time in the current run. */
+  async untilRunning(): Promise<Replica> {
+    const runner = await this.#findRunner();
     await delay(3_000 + 4_000 * Math.random());
-    // The replacement's start must not compete with the runs whose delay is being measured.
-    while ((Date.now() + 18_000) % MINUTE_MS < 20_000) await delay(700);
+    return runner;
+  }
 
-    const victim = kill % 2 === 1 ? runner.sidecar : null;
+  /** Returns the seconds until another replica starts the job, and replaces whatever it has killed. */
+  async kill(runner: Replica, withSidecar: boolean): Promise<number> {
+    const victim = withSidecar ? runner.sidecar : null;
     const killedAt = Date.now();
     runner.kill("SIGKILL");
     await victim?.crash();
-    replicas = replicas.filter((replica) => replica !== runner);
-    const { atMs } = present((await findRunner()).starts[0], "the runner has started the job");
-    seconds[victim === null ? "process" : "pod"].push((atMs - killedAt) / 1_000);
+    this.#replicas = this.#replicas.filter((replica) => replica !== runner);
+    const { atMs } = present((await this.#findRunner()).starts[0], "the runner has started the job");
 
-    const sidecar = victim === null || group === null ? runner.sidecar : await group.startMember(victim.name);
-    replicas.push(await startReplica(workload, sidecar));
+    const sidecar =
+      victim === null || this.#group === null ? runner.sidecar : await this.#group.startMember(victim.name);
+    this.#replicas = [...this.#replicas, await startReplica(this.#workload, sidecar)];
+    return (atMs - killedAt) / 1_000;
   }
 
-  stop(replicas);
+  stop(): void {
+    stop(this.#replicas);
+  }
+
+  #findRunner(): Promise<Replica> {
+    return until("a run", () => this.#replicas.find(({ starts }) => starts.length > 0));
+  }
+}
+
+/** On tenure, every second kill also takes the sidecar. pg-boss has no sidecar, so both cases are the same. */
+async function measureRestarts(label: string, workload: Workload, group: LocalGroup | null): Promise<Row[]> {
+  const restarts = await Restarts.start(workload, group);
+  const seconds = { process: [] as number[], pod: [] as number[] };
+
+  for (let kill = 0; kill < (group === null ? 1 : 2) * kills; kill += 1) {
+    const runner = await restarts.untilRunning();
+    // The replacement's start must not compete with the runs whose delay is being measured.
+    while ((Date.now() + 18_000) % MINUTE_MS < 20_000) await delay(700);
+
+    const withSidecar = group !== null && kill % 2 === 1;
+    seconds[withSidecar ? "pod" : "process"].push(await restarts.kill(runner, withSidecar));
+  }
+
+  restarts.stop();
   const killed = rowOf(`${label}: process killed`, seconds.process, "s", group === null ? "" : "7 s");
   return group === null ? [killed] : [killed, rowOf(`${label}: pod killed`, seconds.pod, "s", "13 s")];
+}
+
+/** The death of the leader's pod adds a failover, so it has a row of its own if it occurs. */
+async function measurePodDeaths(label: string, workload: Workload, group: LocalGroup | null): Promise<Row[]> {
+  const restarts = await Restarts.start(workload, group);
+  const samples: { readonly pod: string; readonly seconds: number }[] = [];
+
+  for (let kill = 0; kill < kills; kill += 1) {
+    const runner = await restarts.untilRunning();
+    const role = (await group?.holder()) === runner.sidecar ? "leader's pod" : "follower's pod";
+    samples.push({ pod: group === null ? "pod" : role, seconds: await restarts.kill(runner, true) });
+  }
+
+  restarts.stop();
+  return [...Map.groupBy(samples, ({ pod }) => pod)].map(([pod, own]) => {
+    const seconds = own.map((each) => each.seconds);
+    return rowOf(`${label}: ${pod} killed`, seconds, "s", "");
+  });
 }
 
 /** Returns the mean CPU usage of a pod's sidecar and application, in millicores. */
@@ -175,13 +233,28 @@ async function measureBurst(group: LocalGroup): Promise<Row[]> {
   return [rowOf("tenure: 1,000 due together", delays, "ms", ""), scalarRow("", result, "lease kept")];
 }
 
-async function measureSideBySide(directory: string, postgres: Postgres): Promise<Row[]> {
-  const bossOf = async (database: string, isFast: boolean): Promise<Pick<Workload, "boss">> => {
-    await postgres.query(`CREATE DATABASE ${database}`);
-    return { boss: { directory, url: postgres.url.replace(/\/\w*$/u, `/${database}`), isFast } };
-  };
+type BossOf = (database: string, isFast: boolean) => Promise<Pick<Workload, "boss">>;
+
+function endlessJob(): Workload {
+  return { name: "endless", jobs: 1, cron: cronAt(nextMinute(30_000)), isEndless: true };
+}
+
+async function comparePodDeaths(bossOf: BossOf): Promise<Row[]> {
+  const boss = await bossOf("endless", true);
+  const endless = endlessJob();
+  const rows = await Promise.all([
+    withGroup((group) => measurePodDeaths("tenure, default lease", endless, group)),
+    withGroup((group) => measurePodDeaths("tenure, lease of 5 s", endless, group), {
+      env: { TENURE_LEASE_DURATION: "5s" },
+    }),
+    measurePodDeaths("pg-boss, fast", { ...endless, ...boss }, null),
+  ]);
+  return rows.flat();
+}
+
+async function measureSideBySide(bossOf: BossOf): Promise<Row[]> {
   const timed = { name: "timed", jobs: TIMED_JOBS, cron: MINUTELY };
-  const endless = { name: "endless", jobs: 1, cron: cronAt(nextMinute(30_000)), isEndless: true };
+  const endless = endlessJob();
   const fast = await bossOf("fast", true);
   const usual = await bossOf("usual", false);
   const restarting = await bossOf("endless", true);
@@ -199,18 +272,22 @@ async function measureSideBySide(directory: string, postgres: Postgres): Promise
   return [...rows.flat(), scalarRow("tenure: a pod with 0 and 100 schedules", cost, "5 more")];
 }
 
-async function compare(directory: string): Promise<void> {
+async function besidePgBoss(directory: string, measure: (bossOf: BossOf) => Promise<Row[]>): Promise<void> {
   cpSync(join(import.meta.dirname, "package.json"), join(directory, "package.json"));
   execFileSync("npm", ["install", "--ignore-scripts", "--no-audit", "--no-fund", "--loglevel=error"], {
     cwd: directory,
   });
   const postgres = await Postgres.start("fsync=on", "max_connections=200");
+  const bossOf: BossOf = async (database, isFast) => {
+    await postgres.query(`CREATE DATABASE ${database}`);
+    return { boss: { directory, url: postgres.url.replace(/\/\w*$/u, `/${database}`), isFast } };
+  };
+
   try {
-    console.log(renderTable(await measureSideBySide(directory, postgres)));
+    console.log(renderTable(await measure(bossOf)));
   } finally {
     await postgres.stop();
   }
-  console.log(renderTable(await withGroup(measureBurst)));
 }
 
 async function compareSingleJob(file: string): Promise<void> {
@@ -222,7 +299,11 @@ async function compareSingleJob(file: string): Promise<void> {
 const directory = await createTemporaryDirectory();
 try {
   if (flags["single-job"]) await compareSingleJob(join(directory.path, "offset"));
-  else await compare(directory.path);
+  else if (flags["pod-deaths"]) await besidePgBoss(directory.path, comparePodDeaths);
+  else {
+    await besidePgBoss(directory.path, measureSideBySide);
+    console.log(renderTable(await withGroup(measureBurst)));
+  }
 } finally {
   await directory.remove();
 }
