@@ -49,5 +49,5 @@ export function recordOfRuns(runs: readonly Run[]): JobRecord {
 /** The metric when the last run has lasted for this long, and no pod has called the job again. */
 export function stuckJobsAfter(runs: readonly Run[], minutes: number): number {
   const record = recordOfRuns(runs);
-  return new StuckJobs().find([record], new Map(), record.startedAt + minutes * MINUTE_MS).size;
+  return Number(new StuckJobs().isStuck(record, undefined, record.startedAt + minutes * MINUTE_MS));
 }

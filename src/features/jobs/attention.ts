@@ -9,6 +9,8 @@ import { failureOf, missesOf, statusOf } from "./status.ts";
 
 /** Long enough for a notification, and for a flaky job to raise one alert instead of many. */
 export const ATTENTION_MS = 3_600_000;
+/** The due time of an extra run is rounded down, and so precedes its request by up to this time. */
+const EXTRA_DUE_LEAD_MS = 2_000;
 
 /** Evaluates the definition in a record. Returns undefined if it cannot, and null if it cannot yet. */
 export type CalendarLookup = (record: JobRecord) => Calendar | undefined | null;
@@ -70,11 +72,11 @@ function successesOf({ occurrences }: JobRecord): JobRecord["occurrences"] {
 /**
  * Whether an operator has made up for these occurrences, or has deleted the record. No rerun repairs a null.
  *
- * @param failedAt an earlier extra run does not repair a backfill. The due time of a later one is up to 2 s early.
+ * @param failedAt an extra run from before this time repairs nothing, even if the failed run was for an older date
  */
 export function isRepaired(record: JobRecord, dueTimes: readonly number[] | null, failedAt: number): boolean {
   const isMadeUp = (dueAt: number): boolean =>
-    hasSucceeded(record, dueAt) || isFollowedByExtraRun(record, Math.max(dueAt, failedAt - 2_000));
+    hasSucceeded(record, dueAt) || isFollowedByExtraRun(record, Math.max(dueAt, failedAt - EXTRA_DUE_LEAD_MS));
   return isBlank(record) || dueTimes?.every(isMadeUp) === true;
 }
 

@@ -1,62 +1,43 @@
-/** Which schedules the members follow now. Only the whole listing asks them, and no run or alert depends on the result. */
-import type { JobRecord } from "../../core/job-records/table.ts";
-import { type FollowedReport, MAX_REPORTED_SCHEDULES } from "./api.ts";
+/** Which schedules the members follow now. Only the whole listing needs their reports, and no run or alert depends on them. */
+import type { FollowedReport } from "./api.ts";
 import { hashOf } from "./call/request.ts";
-import { expressionIn } from "./schedule/definition.ts";
-import type { FollowedSchedule } from "./schedule/schedules.ts";
-
-export interface Followers {
-  /** The schedules that the other pods have spelled out. */
-  readonly others: readonly NamedCalendar[];
-  /** False only if every member has responded, and none has listed this job as recorded. */
-  readonly mayFollow: (name: string) => boolean;
-}
+import type { Calendar } from "./schedule/plan.ts";
 
 /** Null stands for a member that has not responded, or that runs 0.20. */
 export type Reports = readonly (FollowedReport | null)[];
-export type NamedCalendar = Pick<FollowedSchedule, "name" | "calendar">;
 
-export const UNKNOWN_FOLLOWERS: Followers = { others: [], mayFollow: () => true };
-
-/** Pods that follow the same schedules make the same report. */
-export function reportOf(
-  followed: readonly NamedCalendar[],
-  recordOf: (name: string) => JobRecord | undefined,
-): Omit<FollowedReport, "isComplete"> {
-  const others: FollowedReport["others"][number][] = [];
-  const keys: string[] = [];
-  for (const { name, calendar } of followed.toSorted((a, b) => (a.name < b.name ? -1 : 1))) {
-    const { cron, timeZone } = calendar;
-    const definition = recordOf(name)?.definition;
-    const isRecorded =
-      definition === undefined || (expressionIn(definition) === cron && definition.timeZone === timeZone);
-    if (isRecorded || others.length >= MAX_REPORTED_SCHEDULES) keys.push(keyOf(name));
-    else others.push({ name, cron, timeZone });
-  }
-  return { recorded: keys.join(" "), others };
+export interface Followers {
+  /** By job name, the schedules that the members have spelled out. */
+  readonly spelledOut: ReadonlyMap<string, ReadonlySet<Calendar>>;
+  /** False only if every member's report is complete, and none has the job's recorded schedule. */
+  readonly mayFollow: (name: string) => boolean;
 }
 
-/** Returns a copy of the job's record for each schedule that a member has spelled out. */
-export function reportedIn(reports: Reports, records: readonly JobRecord[]): readonly JobRecord[] {
-  const byName = new Map(records.map((record) => [record.name, record]));
-  return reports
-    .flatMap((report) => report?.others ?? [])
-    .flatMap(({ name, ...times }) => {
-      const record = byName.get(name);
-      return record === undefined ? [] : [{ ...record, definition: { ...times, attempts: 1 } }];
-    });
-}
+export const UNKNOWN_FOLLOWERS: Followers = { spelledOut: new Map(), mayFollow: () => true };
 
-export async function mayFollowIn(reports: Reports, nextTurn: () => Promise<void>): Promise<Followers["mayFollow"]> {
-  if (reports.length === 0 || reports.some((report) => report?.isComplete !== true)) return () => true;
+/** Yields after each small step, because evaluating thousands of schedules can take seconds. */
+export function* followersIn(reports: Reports, read: Calendar["readDefinition"]): Generator<void, Followers> {
   const keys = new Set<string>();
+  // Replicas usually send the same text.
   for (const text of new Set(reports.map((report) => report?.recorded ?? ""))) {
     for (const key of text.split(" ")) keys.add(key);
-    await nextTurn();
+    yield;
   }
-  return (name) => keys.has(keyOf(name));
+
+  const spelledOut = new Map<string, Set<Calendar>>();
+  for (const { name, ...times } of reports.flatMap((report) => report?.others ?? [])) {
+    const calendar = read({ definition: { ...times, attempts: 1 } });
+    // A schedule that only a later release can evaluate may be the recorded one.
+    if (calendar === undefined) keys.add(keyOf(name));
+    else spelledOut.set(name, (spelledOut.get(name) ?? new Set<Calendar>()).add(calendar));
+    yield;
+  }
+
+  const isComplete = reports.length > 0 && reports.every((report) => report?.isComplete === true);
+  return { spelledOut, mayFollow: (name) => !isComplete || keys.has(keyOf(name)) };
 }
 
-function keyOf(name: string): string {
+/** If two names have one key, a job that no pod follows merely looks followed. */
+export function keyOf(name: string): string {
   return (hashOf(name) % 36 ** 6).toString(36);
 }

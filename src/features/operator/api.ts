@@ -76,7 +76,7 @@ export type OperatorCommand =
       readonly source: "pod" | "table";
       readonly prefix: string;
       readonly after: string;
-      /** Asks for the pod's schedules instead. 0.20 responds with a page, whereas a new command would be malformed. */
+      /** Requests the pod's schedules instead of its locks. 0.20 ignores this field, but would reject a new command. */
       readonly schedules?: true;
     }
   | { readonly kind: "revoke"; readonly name: string; readonly token: FencingToken }
@@ -86,8 +86,7 @@ export type ListCommand = Extract<OperatorCommand, { readonly kind: "list" }>;
 
 export type OperatorResult =
   /** A page with fewer than LOCKS_PER_PAGE locks is the last one. */
-  | { readonly kind: "page"; readonly locks: readonly LockDetails[] }
-  | ({ readonly kind: "schedules" } & FollowedReport)
+  | { readonly kind: "page"; readonly locks: readonly LockDetails[]; readonly schedules?: FollowedReport }
   /** Whether the hold with the command's token still exists. */
   | { readonly kind: "pending" }
   | { readonly kind: "ended" }

@@ -57,8 +57,14 @@ export function withDueTimeFaults(swarm: Swarm, prng: Prng): Swarm {
 
 export function calendarEvery(periodMs: number, id = periodMs, offsetMs = 0): Calendar {
   const next = (afterMs: number): number => (Math.floor((afterMs - offsetMs) / periodMs) + 1) * periodMs + offsetMs;
-  return { id, cron: `every ${periodMs} ms${offsetMs === 0 ? "" : ` from ${offsetMs}`}`, timeZone: "UTC", next };
+  const cron = `every ${periodMs} ms${offsetMs === 0 ? "" : ` from ${offsetMs}`}`;
+  return { id, cron, timeZone: "UTC", next, readDefinition };
 }
+
+const readDefinition: Calendar["readDefinition"] = ({ definition }) => {
+  const [, periodMs, offsetMs = 0] = /^every (\S+) ms(?: from (\S+))?$/u.exec(definition?.cron ?? "") ?? [];
+  return periodMs === undefined ? undefined : calendarEvery(Number(periodMs), Number(periodMs), Number(offsetMs));
+};
 
 export class FollowedSchedule {
   readonly #world: World;

@@ -1,5 +1,6 @@
 /** The shipped job metrics of every sidecar. It stands in for prom-client, which can only be read asynchronously. */
 import type { MetricFactory } from "../../../src/adapters/ops/metric-factory.ts";
+import type { CalendarLookup } from "../../../src/features/jobs/attention.ts";
 import { jobMetrics } from "../../../src/features/jobs/metrics.ts";
 import type { NodeEvent } from "../../../src/ports/observer.ts";
 import { unixMs } from "../../../src/ports/wall-clock.ts";
@@ -19,6 +20,12 @@ interface Target {
 
 export class JobGauges {
   readonly #targets = new WeakMap<NodeProcess, Target>();
+  readonly #calendarIn: CalendarLookup | undefined;
+
+  /** @param calendarIn without it, the records' next due times decide alone whether a job is overdue */
+  constructor(calendarIn?: CalendarLookup) {
+    this.#calendarIn = calendarIn;
+  }
 
   observe(sidecar: NodeProcess, event: NodeEvent): void {
     this.#targetOf(sidecar).metrics.observe?.(event);
@@ -33,13 +40,13 @@ export class JobGauges {
   }
 
   #targetOf(sidecar: NodeProcess): Target {
-    const target = this.#targets.get(sidecar) ?? createTarget(sidecar);
+    const target = this.#targets.get(sidecar) ?? createTarget(sidecar, this.#calendarIn);
     this.#targets.set(sidecar, target);
     return target;
   }
 }
 
-function createTarget({ node, clock }: NodeProcess): Target {
+function createTarget({ node, clock }: NodeProcess, calendarIn?: CalendarLookup): Target {
   const series = new Map<string, readonly Labels[]>();
   const gauge = (name: string) => ({
     reset: () => series.delete(name),
@@ -47,7 +54,7 @@ function createTarget({ node, clock }: NodeProcess): Target {
   });
   const factory = { gauge, counter: () => ({ inc: () => {} }) } as unknown as MetricFactory;
   const create = jobMetrics(
-    () => featuresOf(node).jobs.sample(),
+    () => featuresOf(node).jobs.sample(calendarIn),
     () => unixMs(clock),
   );
   return { metrics: create(factory), series };

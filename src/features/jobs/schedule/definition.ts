@@ -1,7 +1,7 @@
 /** The expression, zone and attempts that a caller writes into the record, for the other pods to list. */
 import { MAX_SCHEDULE_TEXT } from "../../../base/limits.ts";
 import type { JobRecord, ScheduleDefinition } from "../../../core/job-records/table.ts";
-import type { Calendar, Schedule } from "./plan.ts";
+import { type Calendar, isOnSchedule, type Schedule } from "./plan.ts";
 
 /** Precedes the hash that stands for a long expression. No expression begins with it. */
 const HASH_PREFIX = "#";
@@ -13,15 +13,32 @@ export function describes({ cron, timeZone }: ScheduleDefinition, calendar: Cale
   return cron === expressionOrHash(calendar) && timeZone === calendar.timeZone;
 }
 
-/** Whether no run has started since a caller has written the record's definition. */
-export function isUntried({ startedAt, since = 0 }: JobRecord): boolean {
-  return startedAt + MARGIN_MS < since;
+/**
+ * Whether the record proves that its definition has never had a run of its own, as after a rollback. In doubt, the
+ * definition belongs to a workload that has died, and must stay for the alert.
+ *
+ * @param followed the job's other schedules. A run that one of them was due for too proves nothing.
+ */
+export function isUntried(record: JobRecord, followed: readonly Calendar[]): boolean {
+  const { startedAt, since = 0, occurrences, floor } = record;
+  const recorded = startedAt + MARGIN_MS < since ? followed[0]?.readDefinition(record) : undefined;
+  if (recorded === undefined) return false;
+
+  // A process writes its definition again when it restarts, so its runs can precede `since`.
+  const isOwn = (dueAt: number): boolean =>
+    !followed.some((other) => isOnSchedule(other, dueAt)) && isOnSchedule(recorded, dueAt);
+  const coversDueTime = floor === null || recorded.next(floor) < since;
+  return coversDueTime && !occurrences.some(({ dueAt }) => isOwn(dueAt));
 }
 
-/** Whether an untried definition has let its due time pass. Its replacement is written later, so it does not lapse. */
-export function hasLapsed(record: JobRecord, now: number): boolean {
-  const { since = 0, nextDue } = record;
-  return isUntried(record) && nextDue !== undefined && since < nextDue.at && nextDue.at + MARGIN_MS < now;
+/**
+ * Whether another schedule's untried definition has let its due time pass. Its replacement is written after that time,
+ * so it does not lapse in turn.
+ */
+export function hasLapsed(record: JobRecord, followed: Calendar, now: number): boolean {
+  const { definition, since = 0, nextDue } = record;
+  if (definition === undefined || nextDue === undefined || describes(definition, followed)) return false;
+  return since < nextDue.at && nextDue.at + MARGIN_MS < now && isUntried(record, [followed]);
 }
 
 /** Returns an empty text if the record lacks the expression. */

@@ -47,7 +47,7 @@ describe("any record that the schema accepts", () => {
     await fc.assert(
       fc.property(anyRecord, fc.constantFrom(...CALENDARS), (record, followed) => {
         const calendar = recordedCalendar(record) ?? followed;
-        const isStuck = new StuckJobs().find([record], new Map([[record.name, calendar]]), T).has(record);
+        const isStuck = new StuckJobs().isStuck(record, calendar, T);
         const listings = [
           statusOf(record, isStuck, calendar, T),
           scheduleOf(record, calendar, T),
