@@ -2,9 +2,11 @@
 import { describe, expect, it } from "vitest";
 import { MAX_METRIC_JOBS } from "../../src/base/limits.ts";
 import { calendarOf } from "../../src/features/jobs/schedule/calendar.ts";
+import type { Calendar } from "../../src/features/jobs/schedule/plan.ts";
+import { calendarEvery } from "../simulation/workloads/followed-schedule.ts";
 import { JobGauges } from "../simulation/workloads/job-gauges.ts";
 import { D } from "../support/timing.ts";
-import { DAILY, DAY_MS, HOUR_MS, MINUTE_MS, type Options, Scheduled } from "./support/scheduled.ts";
+import { DAILY, DAY_MS, HOUR_MS, MINUTE_MS, MINUTELY, type Options, Scheduled } from "./support/scheduled.ts";
 
 const SUCCEEDS = { workMs: 5, outcome: "succeeded" } as const;
 const FAILS = { workMs: 5, outcome: "failed" } as const;
@@ -14,7 +16,7 @@ const SETTLE_MS = 3 * D;
 /** A group, and a Prometheus that scrapes it. */
 class Watched {
   readonly scheduled: Scheduled;
-  readonly #gauges = new JobGauges();
+  readonly #gauges = new JobGauges(DAILY.readDefinition);
 
   constructor(scheduled: Scheduled) {
     this.scheduled = scheduled;
@@ -54,15 +56,15 @@ class Watched {
   }
 
   /** Starts an extra run if the time is null. */
-  async rerun(afterMs: number | null): Promise<void> {
+  async rerun(afterMs: number | null, force = false, outcome = "succeeded"): Promise<void> {
     const { scheduled } = this;
     const due = afterMs === null ? null : new Date(scheduled.dueAt + afterMs).toISOString();
     const count = scheduled.starts.length;
-    const options = { due, force: false, isAbandoned: () => false, calendarOf: () => DAILY };
+    const options = { due, force, isAbandoned: () => false, calendarOf: () => DAILY };
     const command = scheduled.jobs(0).steering.run("report", options);
     await scheduled.untilStarts(count + 1);
     await scheduled.world.run(SETTLE_MS);
-    expect(await command).toMatchObject({ outcome: "succeeded" });
+    expect(await command).toMatchObject({ outcome });
   }
 }
 
@@ -112,6 +114,71 @@ describe.for(["failed", "missed"] as const)("the alert of a night that has %s", 
 });
 
 describe("the alert", () => {
+  it("outlasts the forced first success of a later night by an hour", async () => {
+    const results = [FAILS, FAILS];
+    const watched = await Watched.start(1, { work: () => results.pop() ?? SUCCEEDS });
+    for (const afterMs of [0, DAY_MS, DAY_MS + 7 * HOUR_MS]) await watched.alertsAt(afterMs);
+
+    await watched.rerun(DAY_MS, true);
+    expect(await watched.alertsAt(DAY_MS + 7.5 * HOUR_MS)).toEqual(["report failed"]);
+    expect(await watched.alertsAt(DAY_MS + 8.5 * HOUR_MS)).toEqual([]);
+  });
+
+  it("stays off when a later night's success is repeated, although the first repetition has failed", async () => {
+    const results = [FAILS, SUCCEEDS, FAILS];
+    const watched = await Watched.start(1, { work: () => results.pop() ?? SUCCEEDS });
+    for (const afterMs of [0, DAY_MS]) await watched.alertsAt(afterMs);
+    expect(await watched.alertsAt(DAY_MS + 7 * HOUR_MS)).toEqual([]);
+
+    await watched.rerun(DAY_MS, true, "failed");
+    await watched.rerun(DAY_MS, true);
+    expect(watched.alerts()).toEqual([]);
+  });
+
+  it("stays off after an extra run, although another request has followed before the scrape", async () => {
+    const results = [FAILS];
+    const watched = await Watched.start(1, { work: () => results.pop() ?? SUCCEEDS });
+    expect(await watched.alertsAt(0)).toEqual(["report failed"]);
+
+    await watched.rerun(null);
+    await watched.rerun(-DAY_MS, true);
+    expect(watched.alerts()).toEqual([]);
+  });
+
+  it("fires for a backfill that fails after an extra run", async () => {
+    const results = [FAILS, SUCCEEDS, SUCCEEDS];
+    const watched = await Watched.start(1, { work: () => results.pop() ?? SUCCEEDS });
+    await watched.alertsAt(0);
+    await watched.rerun(null);
+    await watched.rerun(-DAY_MS, true, "failed");
+    expect(watched.alerts()).toEqual(["report failed"]);
+  });
+
+  it("ends with an extra run whose request has preceded the discovery of the miss", async () => {
+    const watched = await Watched.start(1, {});
+    const { scheduled } = watched;
+    watched.stopCallers();
+    await watched.alertsAt(7 * HOUR_MS);
+
+    scheduled.world.after(10_000, () => scheduled.follow(0));
+    await watched.rerun(null);
+    expect([scheduled.missed, watched.alerts()]).toEqual([[[0, 0]], []]);
+  });
+
+  it.for([
+    ["failed", [[MINUTE_MS, MINUTE_MS]], ["report failed", "report missed"]],
+    ["interrupted", [[MINUTE_MS, MINUTE_MS]], ["report interrupted", "report missed"]],
+    ["succeeded", [], []],
+  ] as const)("counts a time behind a long run as missed unless it succeeds: %s", async ([outcome, missed, alerts]) => {
+    const results = [{ workMs: 130_000, outcome }];
+    const watched = await Watched.start(1, { calendar: MINUTELY, work: () => results.pop() ?? SUCCEEDS });
+    const { scheduled } = watched;
+    await scheduled.world.run(160_000, 100);
+
+    expect([scheduled.dueTimes, scheduled.missed]).toEqual([[0, 2 * MINUTE_MS], missed]);
+    expect(watched.alerts().toSorted()).toEqual(alerts);
+  });
+
   it("lasts an hour after a short run that has followed four missed nights", async () => {
     const watched = await Watched.start(2, {});
     await watched.alertsAt(0);
@@ -261,5 +328,90 @@ describe("removed jobs with shorter names", () => {
     const alerts = await watched.alertsAt(3 * DAY_MS + 2 * HOUR_MS);
     expect(alerts).toContain("report overdue");
     expect(alerts).toHaveLength(MAX_METRIC_JOBS);
+  });
+});
+
+describe("another schedule of a nightly job, which no pod follows any more,", () => {
+  const AFTERNOON = calendarEvery(DAY_MS, 14, 14 * HOUR_MS);
+
+  /** The nightly caller has made these runs in the first pod. */
+  async function afterNights(nights: number, prepare?: (scheduled: Scheduled) => void): Promise<Watched> {
+    const watched = await Watched.start(2);
+    prepare?.(watched.scheduled);
+    watched.scheduled.follow(0);
+    await watched.scheduled.world.run(SETTLE_MS);
+    for (let night = 0; night < nights; night += 1) await pass(watched, night * DAY_MS);
+    return watched;
+  }
+
+  async function pass(watched: Watched, afterMs: number): Promise<readonly string[]> {
+    await watched.alertsAt(afterMs);
+    await watched.scheduled.world.run(SETTLE_MS);
+    return watched.alerts();
+  }
+
+  /** A process in the second pod follows the calendar for a moment, an hour before it is due. */
+  async function alertsAfterVisit(
+    watched: Watched,
+    calendar: Calendar,
+    dueAfterMs: number,
+  ): Promise<readonly string[]> {
+    const { scheduled } = watched;
+    await pass(watched, dueAfterMs - HOUR_MS);
+    scheduled.follow(1, { calendar });
+    await scheduled.world.run(SETTLE_MS);
+    scheduled.clients.get(1)?.crash();
+
+    await pass(watched, dueAfterMs + 5 * MINUTE_MS);
+    await scheduled.world.run(MINUTE_MS, 100);
+    return pass(watched, dueAfterMs + 70 * MINUTE_MS);
+  }
+
+  it.for([1, 10])("raises no alert if it has never run, after %i nights", async (nights) => {
+    const watched = await afterNights(nights);
+    expect(await alertsAfterVisit(watched, AFTERNOON, (nights - 1) * DAY_MS + 14 * HOUR_MS)).toEqual([]);
+    expect(watched.scheduled.missed).toEqual([]);
+  });
+
+  it("raises no alert if it has shared only the nightly runs", async () => {
+    const watched = await afterNights(1);
+    expect(await alertsAfterVisit(watched, calendarEvery(12 * HOUR_MS), 12 * HOUR_MS)).toEqual([]);
+  });
+
+  it("raises the alert if it has run, although it has restarted since the nightly run", async () => {
+    const watched = await afterNights(1, (scheduled) => scheduled.follow(1, { calendar: AFTERNOON }));
+    await pass(watched, 14 * HOUR_MS);
+    watched.scheduled.clients.get(1)?.crash();
+    await pass(watched, DAY_MS);
+
+    expect(await alertsAfterVisit(watched, AFTERNOON, DAY_MS + 14 * HOUR_MS)).toEqual(["report overdue"]);
+    expect(watched.scheduled.dueTimes).toEqual([0, 14 * HOUR_MS, DAY_MS]);
+  });
+
+  it("raises the alert if its runs may have left the history", async () => {
+    const watched = await afterNights(10);
+    const dueAt = watched.scheduled.dueAt + 9 * DAY_MS + 14 * HOUR_MS;
+    const monthly = calendarEvery(30 * DAY_MS, 30, dueAt);
+    expect(await alertsAfterVisit(watched, monthly, 9 * DAY_MS + 14 * HOUR_MS)).toEqual(["report overdue"]);
+  });
+});
+
+describe("two followed schedules of a paused job", () => {
+  it("replace each other's definition at most once after their due times", async () => {
+    const scheduled = await Scheduled.start(2);
+    const { world } = scheduled;
+    for (const pod of [0, 1]) {
+      scheduled.follow(pod, { calendar: calendarEvery(DAY_MS, pod + 1, (pod + 1) * HOUR_MS) });
+      await world.run(SETTLE_MS);
+    }
+    const pause = scheduled.jobs(0).steering.setPaused("report", true);
+    await world.run(20_000, 100);
+    await pause;
+
+    let writes = 0;
+    scheduled.jobs(0).operations.watch("report", () => (writes += 1));
+    scheduled.setClocks(scheduled.dueAt + 3 * HOUR_MS);
+    await world.run(3 * MINUTE_MS, 100);
+    expect(writes).toBe(1);
   });
 });

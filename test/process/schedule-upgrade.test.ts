@@ -1,5 +1,6 @@
 /** The record of a schedule in a group with the last release, and after a rollback. */
 import { expect, it } from "vitest";
+import type { JobListResponse } from "../../src/features/jobs/api.ts";
 import { LEASE_OBJECT, LEASE_PATH } from "../compat/support/fixture.ts";
 import { Recording } from "../compat/support/recording.ts";
 import { openJobSession } from "../support/job-session.ts";
@@ -49,6 +50,33 @@ it("a scheduled run is recorded under a leader of either version, and survives a
     const result = await runInReleased(name, { dueAt });
     assertSafety(() => expect(result).not.toBe("started"));
   }
+  expect(group.crashes).toEqual([]);
+});
+
+it("each version lists a schedule that only a pod of the other follows", async (context) => {
+  const directory = await createTemporaryDirectory();
+  context.onTestFinished(directory.remove);
+  const released = await unpackProgram(directory.path);
+  const group = await startGroup({ size: 3, main: (name) => (name === "app-2" ? released : MAIN) });
+  const listIn = async (pod: string): Promise<ReadonlySet<unknown>> =>
+    new Set((JSON.parse((await group.member(pod).request("GET", "/jobs")).text) as JobListResponse).schedules);
+  const follow = (pod: string, name: string, cron: string) =>
+    group.member(pod).request("GET", `/schedule?${new URLSearchParams({ name, cron }).toString()}`);
+  const listed = (name: string, cron: string) => ({
+    name,
+    cron,
+    timeZone: "UTC",
+    nextAt: expect.any(Number) as number,
+  });
+  const long = `${Array.from({ length: 30 }, (_, minute) => minute).join()} 0 1 1 *`;
+
+  await waitFor(async () => {
+    await follow("app-2", "old", "@yearly");
+    await follow("app-1", "new", long);
+    expect(await listIn("app-0")).toEqual(new Set([listed("old", "@yearly"), listed("new", long)]));
+    expect(await listIn("app-2")).toEqual(new Set([listed("old", "@yearly"), listed("new", "")]));
+  });
+  for (const member of group.members) expect(JSON.stringify(member.lines)).not.toContain("frame_malformed");
   expect(group.crashes).toEqual([]);
 });
 
