@@ -76,7 +76,7 @@ it("each version lists a schedule that only a pod of the other follows", async (
     expect(await listIn("app-0")).toEqual(new Set([listed("old", "@yearly"), listed("new", long)]));
     expect(await listIn("app-2")).toEqual(new Set([listed("old", "@yearly"), listed("new", "")]));
   });
-  for (const member of group.members) expect(JSON.stringify(member.lines)).not.toContain("frame_malformed");
+  for (const member of group.members) expect(JSON.stringify(member.log)).not.toContain("frame_malformed");
   expect(group.crashes).toEqual([]);
 });
 

@@ -60,12 +60,16 @@ function checkWitnesses(seed: number, counters: Counters): void {
   counters.witnessComparison += 1;
 }
 
+export function worldOf(seed: number, alter: (swarm: Swarm) => Swarm): World {
+  const prng = new Prng(seed + SCENARIO_STREAM);
+  const configure = (drawn: Swarm): Swarm => alter(LAYERS.reduce((swarm, layer) => layer(swarm, prng), drawn));
+  return new World(seed, configure, WIRE_CHECKS);
+}
+
 /** Must be called outside of microtasks; see microtasks.ts. */
 export function simulate(seed: number, alter: (swarm: Swarm) => Swarm = (swarm) => swarm): Outcome {
   assertOutsideMicrotasks();
-  const prng = new Prng(seed + SCENARIO_STREAM);
-  const configure = (drawn: Swarm): Swarm => alter(LAYERS.reduce((swarm, layer) => layer(swarm, prng), drawn));
-  const world = new World(seed, configure, WIRE_CHECKS);
+  const world = worldOf(seed, alter);
   let violation: Violation | null = null;
   let liveness: LivenessResult | null = null;
   try {
