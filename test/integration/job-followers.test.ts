@@ -64,6 +64,7 @@ describe("every pod", () => {
     scheduled.follow(0, { calendar: AFTERNOON });
     await scheduled.world.run(5_000, STEP_MS);
     expect(await schedulesIn(scheduled)).toBe("0 14 * * * UTC; 0 0 * * * UTC");
+    expect(scheduled.jobs(1).list("report").schedules).toMatchObject([{ cron: AFTERNOON.cron }]);
 
     scheduled.clients.get(0)?.crash();
     await scheduled.world.run(130_000, STEP_MS);
