@@ -75,7 +75,7 @@ function fromChart(program: Program): unknown {
   const values = { ...GROUPS[group], workload, verifyRollouts: isSingleton };
   // The chart's own workload would also get a leader Service.
   const { text } = render({ release: group, values, args: [`--namespace=${NAMESPACE}`] });
-  return podOf(new Rendering(text.replace(/^.*TENURE_LEADER_SERVICE.*\n/mu, "")).get("StatefulSet"));
+  return podOf(new Rendering(text.replace(/^.*TENURE_LEADER_SERVICE\n.*\n/mu, "")).get("StatefulSet"));
 }
 
 function forPolicy(program: Program): object {
