@@ -3,14 +3,6 @@ Mounts the Secrets behind a scheduled job's variables, so that tenure-run can re
 makes the pod unready, so it is only for a pod of jobs. src/cli/inject/secrets.ts has the same rules. Takes the subject.
 */}}
 {{- define "tenure.watchSecrets" -}}
-{{- $containers := list -}}
-{{- range .containers -}}
-  {{- $containers = append $containers (dict "spec" . "isShort" (include "tenure.lacksRun" .) "options" (include "tenure.optionsOf" . | fromJson)) -}}
-{{- end -}}
-{{- include "tenure.mountSecrets" (dict "pod" . "containers" $containers) -}}
-{{- end -}}
-
-{{- define "tenure.mountSecrets" -}}
 {{- $isForJobs := true -}}
 {{- range .containers }}{{ if not (or .isInit .options.schedule) }}{{ $isForJobs = false }}{{ end }}{{ end -}}
 
