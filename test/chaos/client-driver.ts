@@ -51,6 +51,8 @@ export class ClientDriver implements LockDriver {
       const hasRun = await tryRun(lock, (hold) => work(this.#grantOf(hold)), { ...this.#options, keepMs });
       return hasRun ? "acquired" : "refused";
     } catch (error) {
+      // The job has run, and has seen the loss of its lock. Its claims are on record like those of any other holder.
+      if (error instanceof LockLostError) return "acquired";
       if (error instanceof LockUnknownError) return "unknown";
       throw error;
     }
