@@ -19,7 +19,7 @@ describe("the upgrade", () => {
     const connection = await openRawConnection(api.port, head() + renew(1.5));
     expect((await connection.until(/renewed.*\n/u)).split("\r\n\r\n")).toEqual([
       "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: tenure-session",
-      '{"event":"hello","features":[],"leaseMs":4000}\n{"event":"renewed","at":1.5,"ttlMs":0}\n',
+      '{"event":"hello","leaseMs":4000}\n{"event":"renewed","at":1.5,"ttlMs":0}\n',
     ]);
   });
 

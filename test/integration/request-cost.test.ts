@@ -1,7 +1,7 @@
 /** The work of a request or a disconnect does not depend on how many other locks the pod holds. */
 import { expect, it, onTestFinished, vi } from "vitest";
 import { MAX_RELEASES_PER_TURN, MAX_SHARED_LOCKS } from "../../src/base/limits.ts";
-import { MIN_OBSTACLE_INTERVAL_MS } from "../../src/features/locks/session/session.ts";
+import { MIN_OBSTACLE_INTERVAL_MS } from "../../src/features/locks/session/obstacle-reports.ts";
 import { LockLeader } from "../../src/features/locks/protocol/leader/leader.ts";
 import { LockSet } from "../../src/features/locks/protocol/leader/lock-set.ts";
 import { RenewalExpiries } from "../../src/features/locks/protocol/member/leader-session.ts";

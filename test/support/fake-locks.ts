@@ -86,7 +86,7 @@ export function createFakeLocks(): FakeLocks {
     /** Logs each message, and responds to `renew` only. */
     openSession(client, send) {
       calls.push(`session ${client} opened`);
-      send({ event: "hello", features: [], leaseMs: HELD_MS });
+      send({ event: "hello", leaseMs: HELD_MS });
       return {
         receive(messages) {
           for (const message of messages) {

@@ -1,12 +1,9 @@
 /** The sessions and polls that await a change in the status of their requests. */
 import { SmallMap } from "../../../base/small-map.ts";
-import { Debouncer } from "../../../node/timers/debouncer.ts";
+import { SlicedPass } from "../../../node/timers/sliced-pass.ts";
 import type { Clock } from "../../../ports/clock.ts";
 import type { LockNotification } from "../api.ts";
 import { type Interest, keyOf, type Topic, topicOf } from "../protocol/interest.ts";
-
-/** A change of leader concerns every waiter, and must not delay the heartbeats. */
-const MAX_TOPICS_PER_TURN = 256;
 
 /** The status has changed, or some request has received its first response from the leader. */
 export type TopicEvent = "change" | "answer";
@@ -24,11 +21,12 @@ export class Notifications {
   readonly #counts = new Map<string, number>();
   readonly #classify: (interest: Interest, event: TopicEvent) => LockNotification;
   readonly #pending = new Map<Topic, TopicEvent>();
-  readonly #nextTurn: Debouncer;
+  /** A change of leader concerns every waiter. */
+  readonly #delivery: SlicedPass<readonly [Topic, TopicEvent]>;
 
   /** @param classify returns what an event means for one request, at the time of the notification. */
   constructor(clock: Clock, classify: (interest: Interest, event: TopicEvent) => LockNotification) {
-    this.#nextTurn = new Debouncer(clock, 1, () => this.#deliver());
+    this.#delivery = new SlicedPass(clock, (events) => this.#deliver(events));
     this.#classify = classify;
   }
 
@@ -67,21 +65,15 @@ export class Notifications {
     if (!this.#listeners.has(topic)) return;
     const isFirst = this.#pending.size === 0;
     if (this.#pending.get(topic) !== "change") this.#pending.set(topic, event);
-    if (isFirst) queueMicrotask(() => this.#deliver());
+    if (isFirst) queueMicrotask(() => this.#delivery.start(this.#pending));
   }
 
-  #deliver(): void {
-    const batch = new Map<Topic, TopicEvent>();
-    for (const [topic, event] of this.#pending) {
-      if (batch.size === MAX_TOPICS_PER_TURN) break;
-      this.#pending.delete(topic);
-      batch.set(topic, event);
-    }
-    if (this.#pending.size > 0) this.#nextTurn.trigger();
-    batch.forEach((event, topic) => {
+  #deliver(events: readonly (readonly [Topic, TopicEvent])[]): void {
+    for (const [topic] of events) this.#pending.delete(topic);
+    for (const [topic, event] of events) {
       for (const { interest, listener } of this.#listeners.get(topic)?.values() ?? []) {
         listener(this.#classify(interest, event));
       }
-    });
+    }
   }
 }

@@ -7,9 +7,6 @@ import type { FencingToken } from "../../../base/types.ts";
 import type { JobGrant, JobRun, JobSkip, ReportedOutcome } from "../../jobs/api.ts";
 import type { LockReason, ShareReason } from "../api.ts";
 
-/** The optional parts of the protocol that the sidecar announces, because it ignores fields that it does not know. */
-export const SESSION_FEATURES: readonly string[] = ["permits"];
-
 export interface AcquireMessage {
   readonly op: "acquire";
   readonly id: number;
@@ -79,12 +76,7 @@ export interface Obstacle {
 }
 
 export type SessionEvent =
-  | {
-      readonly event: "hello";
-      readonly leaseMs: number;
-      readonly features: readonly string[];
-      readonly isJobPod?: true;
-    }
+  | { readonly event: "hello"; readonly leaseMs: number; readonly isJobPod?: true }
   | ({ readonly event: "granted" } & GrantFields & EchoedDeadline & JobGrant)
   | ({ readonly event: "renewed" } & EchoedDeadline)
   | ({ readonly event: "waiting" | "denied"; readonly id: number } & Obstacle & Partial<JobSkip>)

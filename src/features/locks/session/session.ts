@@ -11,90 +11,71 @@ import { MAX_LOCK_NAME_BYTES, WAITER_TIMEOUT_MS } from "../../../base/limits.ts"
 import { isLockName } from "../../../base/lock-name.ts";
 import { type MonotonicMs, monotonicMs, type Now } from "../../../base/types.ts";
 import { DeadlineTimer } from "../../../node/timers/deadline-timer.ts";
+import { SilenceTimer } from "../../../node/timers/silence-timer.ts";
+import { SlicedPass } from "../../../node/timers/sliced-pass.ts";
 import { isSetName } from "../protocol/name.ts";
-import {
-  type AcquireMessage,
-  type ClientMessage,
-  type Session,
-  SESSION_FEATURES,
-  type SessionEvent,
-  type ShareMessage,
-} from "./api.ts";
+import type { AcquireMessage, ClientMessage, Session, SessionEvent, ShareMessage } from "./api.ts";
 import { type Grant, SessionContext, type SessionHost } from "./context.ts";
 import { EarlyCalls } from "./early-calls.ts";
 import { LockQueue } from "./lock-queue.ts";
+import { ObstacleReports } from "./obstacle-reports.ts";
 import { PermitRequest } from "./permit.ts";
 import { SessionShare } from "./share.ts";
 import type { Target } from "./target.ts";
-
-/** A renewal reports the obstacles of a session's waiters, unless another has done so within this time. */
-export const MIN_OBSTACLE_INTERVAL_MS = 40;
-/** Keeps the reporting of obstacles to about a tenth of the sidecar's time, however many jobs are waiting. */
-const OBSTACLE_INTERVAL_PER_WAITER_MS = 0.1;
-/** Waiters without a job take turns, so that a renewal does not delay the heartbeats. */
-const MAX_OBSTACLES_PER_RENEWAL = 256;
-/** Longer than a turn of the event loop that has nothing to do but read. */
-const RECHECK_MS = 10;
 
 export class LockSession implements Session {
   readonly #host: SessionHost;
   readonly #context: SessionContext;
   readonly #disconnect: () => void;
-  readonly #timer: DeadlineTimer;
+  readonly #timer: SilenceTimer;
   readonly #early = new EarlyCalls();
   readonly #earlyTimer: DeadlineTimer;
   /** By lock name. */
   readonly #queues = new Map<string, LockQueue>();
   /** By set name. */
   readonly #shares = new Map<string, SessionShare>();
-  readonly #permits = new Set<PermitRequest>();
+  /** The queues, the shares and the requests for permits. */
+  readonly #targets = new Set<Target>();
   /** By request ID. */
   readonly #requests = new Map<number, Target>();
-  /** Includes every target that has a waiting request. */
-  readonly #waiting = new Set<Target>();
+  readonly #obstacles: ObstacleReports;
+  /** Pauses or resumes the targets after a change of `#isPaused`. */
+  readonly #pausing: SlicedPass<Target>;
   #lastMessageAt: MonotonicMs;
-  #nextObstaclesAt = -Infinity;
-  /** The client has been silent for WAITER_TIMEOUT_MS, and all targets are paused. */
+  /** The client has been silent for WAITER_TIMEOUT_MS. */
   #isPaused = false;
-  /** The silence may be this sidecar's own stall, so the input is read once more before it counts. */
-  #recheckAt: MonotonicMs | null = null;
 
   constructor(host: SessionHost, client: string, send: (event: SessionEvent) => void) {
     this.#host = host;
     this.#context = new SessionContext(host, client, send);
     this.#disconnect = host.locks.requests.trackConnection(client);
     this.#lastMessageAt = host.clock.monotonic();
-    this.#timer = new DeadlineTimer(
+    this.#obstacles = new ObstacleReports(host);
+    this.#pausing = new SlicedPass(host.clock, (targets) => this.#pauseOrResume(targets));
+    this.#timer = new SilenceTimer(
       host.clock,
       (now) => (this.#silentAt > now.monotonicMs ? this.#silentAt : null),
-      () => this.#pauseIfSilent(),
+      (readAt) => this.#pauseIfSilent(readAt),
     );
     this.#earlyTimer = new DeadlineTimer(
       host.clock,
       () => (this.#isPaused ? null : this.#early.nextDueAt),
       () => this.#admitDueCalls(),
     );
-    send({
-      event: "hello",
-      leaseMs: host.leaseMs,
-      features: SESSION_FEATURES,
-      ...(host.isJobPod && { isJobPod: true }),
-    });
+    send({ event: "hello", leaseMs: host.leaseMs, ...(host.isJobPod && { isJobPod: true }) });
   }
 
   receive(messages: readonly ClientMessage[]): void {
     const { locks, clock, client } = this.#context;
     const now = clock.now();
     this.#lastMessageAt = now.monotonicMs;
-    this.#recheckAt = null;
     this.#timer.rearm(now);
     locks.touch(client);
     const wasPaused = this.#isPaused;
     this.#isPaused = false;
-    if (wasPaused) this.#forEachTarget((target) => target.activate());
     locks.requests.batchEach(messages, (message) => this.#handle(message, now));
     // After the messages, which may cancel requests that would otherwise be queued again.
-    if (wasPaused) this.#forEachTarget((target) => target.refresh(now));
+    if (wasPaused) this.#pausing.start(this.#targets);
     if (messages.some(({ op }) => op === "renew")) this.#renew(now);
     this.#earlyTimer.rearm(now);
   }
@@ -102,14 +83,13 @@ export class LockSession implements Session {
   close(): void {
     this.#timer.stop();
     this.#earlyTimer.stop();
-    this.#forEachTarget((target) => target.close());
+    // A reconnecting client repeats the same requests, so none of these may be left for a later turn.
+    this.#host.locks.requests.batchEach(this.#targets, (target) => this.#closeTarget(target));
     this.#host.locks.countSessionRequests(-this.#requests.size - this.#early.size);
     this.#early.clear();
     this.#requests.clear();
     this.#queues.clear();
     this.#shares.clear();
-    this.#permits.clear();
-    this.#waiting.clear();
     this.#disconnect();
   }
 
@@ -139,7 +119,7 @@ export class LockSession implements Session {
     if (!this.#admit(id, name, isLockName(name))) return;
     if (this.#early.add(message, now, this.#host.clock)) return this.#host.locks.countSessionRequests(1);
     const queue = this.#queues.get(name) ?? this.#openQueue(name);
-    this.#addRequest(id, queue);
+    this.#addRequest(id, queue, message.job !== undefined);
     queue.add(message, now);
   }
 
@@ -161,12 +141,9 @@ export class LockSession implements Session {
     }
     const onEnd = (): void => {
       this.#removeRequest(id);
-      this.#permits.delete(request);
-      this.#waiting.delete(request);
-      request.close();
+      this.#closeTarget(request);
     };
     const request: PermitRequest = new PermitRequest(this.#context, message, onEnd, (grant) => this.#adopt(grant));
-    this.#permits.add(request);
     this.#addRequest(id, request);
     request.activate();
     request.refresh(now);
@@ -184,8 +161,7 @@ export class LockSession implements Session {
       this.#removeRequest(id);
       if (!queue.isEmpty) return;
       this.#queues.delete(name);
-      this.#waiting.delete(queue);
-      queue.close();
+      this.#closeTarget(queue);
     });
     this.#queues.set(name, queue);
     queue.activate();
@@ -208,8 +184,7 @@ export class LockSession implements Session {
     const share = new SessionShare(this.#context, message, () => {
       this.#removeRequest(id);
       this.#shares.delete(name);
-      this.#waiting.delete(share);
-      share.close();
+      this.#closeTarget(share);
     });
     this.#shares.set(name, share);
     this.#addRequest(id, share);
@@ -234,9 +209,10 @@ export class LockSession implements Session {
     return false;
   }
 
-  #addRequest(id: number, target: Target): void {
+  #addRequest(id: number, target: Target, isJob = false): void {
     this.#requests.set(id, target);
-    this.#waiting.add(target);
+    this.#targets.add(target);
+    this.#obstacles.add(target, isJob);
     this.#host.locks.countSessionRequests(1);
   }
 
@@ -244,43 +220,38 @@ export class LockSession implements Session {
     if (this.#requests.delete(id)) this.#host.locks.countSessionRequests(-1);
   }
 
+  #closeTarget(target: Target): void {
+    this.#targets.delete(target);
+    this.#obstacles.delete(target);
+    target.close();
+  }
+
   /** The response comes first, because its cost depends on neither the grants nor the waiting requests. */
   #renew(now: Now): void {
     for (const grant of this.#context.dropped) this.#requests.get(grant.id)?.lose(grant);
     this.#context.renew(now);
-    this.#reportObstacles(now);
-  }
-
-  #reportObstacles(now: Now): void {
-    if (now.monotonicMs < this.#nextObstaclesAt) return;
-    const targets = [...this.#waiting].filter((target, at) => at < MAX_OBSTACLES_PER_RENEWAL || target.hasWaitingJob);
-    const intervalMs = Math.max(MIN_OBSTACLE_INTERVAL_MS, targets.length * OBSTACLE_INTERVAL_PER_WAITER_MS);
-    this.#nextObstaclesAt = now.monotonicMs + intervalMs;
-    this.#context.locks.requests.batchEach(targets, (target) => {
-      this.#waiting.delete(target);
-      if (!target.isWaiting) return;
-      this.#waiting.add(target);
-      target.reportObstacles(now);
-    });
+    this.#obstacles.onRenewal(now);
   }
 
   get #silentAt(): MonotonicMs {
-    return this.#recheckAt ?? monotonicMs(this.#lastMessageAt + WAITER_TIMEOUT_MS);
+    return monotonicMs(this.#lastMessageAt + WAITER_TIMEOUT_MS);
   }
 
   /** A lock that was granted to a frozen client would be idle until its deadline. */
-  #pauseIfSilent(): void {
-    const now = this.#host.clock.now();
-    if (this.#isPaused || now.monotonicMs < this.#silentAt) return;
-    if (this.#recheckAt === null) {
-      this.#recheckAt = monotonicMs(now.monotonicMs + RECHECK_MS);
-      return this.#timer.rearm(now);
-    }
+  #pauseIfSilent(readAt: Now): void {
+    if (this.#isPaused || readAt.monotonicMs < this.#silentAt) return;
     this.#isPaused = true;
-    this.#forEachTarget((target) => target.pause());
+    this.#pausing.start(this.#targets);
   }
 
-  #forEachTarget(action: (target: Target) => void): void {
-    this.#host.locks.requests.batchEach([...this.#queues.values(), ...this.#shares.values(), ...this.#permits], action);
+  #pauseOrResume(targets: readonly Target[]): void {
+    const { locks, clock } = this.#host;
+    const now = clock.now();
+    locks.requests.batchEach(targets, (target) => {
+      if (this.#isPaused) return target.pause();
+      if (target.isActive || !this.#targets.has(target)) return;
+      target.activate();
+      target.refresh(now);
+    });
   }
 }

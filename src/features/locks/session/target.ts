@@ -44,7 +44,6 @@ export abstract class Target {
   /** Whether `reportObstacles` has anything to do, now or after a later change. */
   abstract get isWaiting(): boolean;
 
-  /** A job's patience ends with a renewal, so it cannot wait for its turn. */
   get hasWaitingJob(): boolean {
     return false;
   }
@@ -59,7 +58,8 @@ export abstract class Target {
 
   abstract abandon(id: number, name: string | undefined): void;
 
-  protected get isActive(): boolean {
+  /** False while the target is paused. */
+  get isActive(): boolean {
     return this.#unsubscribe !== null;
   }
 
