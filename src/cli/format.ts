@@ -57,9 +57,8 @@ export function printable(text: string): string {
 export function formatJson(value: unknown): string {
   const escape = (unit: string): string => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`;
   // A line feed can only be indentation, because `stringify` escapes those in strings.
-  return JSON.stringify(value, null, 2).replaceAll(UNPRINTABLE, (found) =>
-    found === "\n" ? found : found.split("").map(escape).join(""),
-  );
+  const unprintable = new RegExp(`(?!\\n)${UNPRINTABLE.source}`, UNPRINTABLE.flags);
+  return JSON.stringify(value, null, 2).replaceAll(unprintable, (found) => found.split("").map(escape).join(""));
 }
 
 /** Adds the pod's namespace to a kubectl command. */

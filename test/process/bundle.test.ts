@@ -11,21 +11,24 @@ import { createTemporaryDirectory } from "../support/temporary-directory.ts";
 const SINGLE_POD = { size: 1, env: { TENURE_DRAIN_TIMEOUT: "0s" } };
 
 describe("dist/main.js", () => {
-  it("loads the CLI modules lazily", async () => {
+  it("has none of the commands except `dev`, which it loads lazily", async () => {
     const text = await readFile(MAIN, "utf8");
-    const modules = new Set(
-      [...text.matchAll(/^\/\/ (?<path>src\/cli\/.*)$/gmu)].map(({ groups }) => groups?.["path"]),
-    );
+    const modules = [...text.matchAll(/^\/\/ (?<path>src\/cli\/.*)$/gmu)].map(({ groups }) => groups?.["path"]);
     // A module that is loaded lazily is a function in the bundle.
     const lazy = [...text.matchAll(/^ {2}"(?<path>src\/cli\/[^"]+)"\(\) \{$/gmu)].map(({ groups }) => groups?.["path"]);
-    expect(lazy).toContain("src/cli/run-command.ts");
-    expect(lazy).toContain("src/cli/help.ts");
-    expect([...modules].filter((path) => !lazy.includes(path))).toStrictEqual([]);
-    const called = text.matchAll(/^init_(?<name>\w+)\(\);$/gmu);
-    const initializers = text.matchAll(/\binit_(?<name>\w+) = __esm\(\{\n {2}"src\/cli\//gmu);
-    const names = new Set([...initializers].map(({ groups }) => groups?.["name"]));
-    expect(names.size).toBe(lazy.length);
-    expect([...called].filter(({ groups }) => names.has(groups?.["name"]))).toStrictEqual([]);
+    expect(lazy).toContain("src/cli/dev.ts");
+    expect(modules).not.toContain("src/cli/run-command.ts");
+    expect(modules.filter((path) => !lazy.includes(path))).toStrictEqual([]);
+  });
+
+  it("passes a command on before it loads the sidecar", () => {
+    const report = "data:text/javascript,process.on('exit', () => console.log(process.moduleLoadList.join()))";
+    const loadedBy = (...args: readonly string[]): string =>
+      spawnSync(process.execPath, ["--import", report, MAIN, ...args], { env: {}, encoding: "utf8" }).stdout;
+    // Only pino needs this module of Node.js.
+    expect(loadedBy()).toContain("NativeModule worker_threads");
+    expect(loadedBy("--version")).toMatch(/^tenure \d/u);
+    expect(loadedBy("--version")).not.toContain("NativeModule worker_threads");
   });
 
   it("stays below its size limit, because every pod keeps the source text in memory", async () => {
@@ -33,7 +36,9 @@ describe("dist/main.js", () => {
   });
 
   it("is ASCII, because a single other character can double the memory of that text", async () => {
-    expect((await readFile(MAIN, "utf8")).match(/.{0,40}\P{ASCII}/gu)).toBeNull();
+    for (const path of [MAIN, join(dirname(MAIN), "commands.js")]) {
+      expect((await readFile(path, "utf8")).match(/.{0,40}\P{ASCII}/gu)).toBeNull();
+    }
   });
 
   // A recorded release has only this file.

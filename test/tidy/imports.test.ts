@@ -26,7 +26,8 @@ const LAYERS: readonly (readonly string[])[] = [
   ["features/index.ts"],
   ["cli"],
   ["cli/inject", "cli/page"],
-  ["sidecar.ts"],
+  ["entry.ts"],
+  ["sidecar.ts", "commands.ts"],
   ["main.ts", "make-certificates.ts"],
 ].map((modules) => modules.map((name) => `src/${name}`));
 

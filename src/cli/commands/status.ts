@@ -23,7 +23,8 @@ async function fetchLocks(env: Environment): Promise<LockListResponse | undefine
   try {
     return await callSidecar(env, "/locks");
   } catch (error) {
-    if (!(error instanceof TenureError) || error.code !== "sidecar_unreachable") throw error;
+    if (!(error instanceof TenureError) || !["sidecar_unreachable", "too_many_commands"].includes(error.code))
+      throw error;
     const reason = printable(messageOf(error.cause ?? error));
     console.error(`tenure: the status omits the named locks (${reason}); list them with: tenure locks [PREFIX]`);
     return undefined;
