@@ -31,7 +31,9 @@ export function checkRivals(workloads: readonly Workload[], report: Report): voi
   for (const [index, { title, name, program }] of workers.entries()) {
     const other = workers[index - 1];
     if (other === undefined || (other.program === program && other.title !== title)) continue;
-    const problem = `The container ${name} runs under the same lock as ${other.name} in ${other.title}, so one of the two would never start.`;
+    const problem =
+      `The container ${name} runs under the same lock as ${other.name} in ${other.title}, ` +
+      "so one of the two would never start.";
     const remedy =
       "Give the newer worker a workload of its own, and inject that separately with `--group=second-tenure`.";
     const twins =
@@ -45,7 +47,8 @@ export function checkRivals(workloads: readonly Workload[], report: Report): voi
 function refuseLauncher({ title }: Workload, container: Container, report: Report): void {
   const { name, command, args } = container;
   const { options, program } = splitAtRun(container);
-  const line = `\`${command?.length ? "command" : "args"}: ${JSON.stringify([RUN_PATH, ...options, "--", ...program])}\``;
+  const words = JSON.stringify([RUN_PATH, ...options, "--", ...program]);
+  const line = `\`${command?.length ? "command" : "args"}: ${words}\``;
   const lines = command?.length && args?.length ? `${line} and \`args: []\`` : line;
   const problem = `The container ${name} names ${RUN_PATH}, but would not get that file.`;
   report.needs(title, `${problem} Put tenure-run and its options in front of any shell or launcher, with ${lines}.`);

@@ -1,7 +1,7 @@
 /**
- * A worker that appends a row to the file JOURNAL for each task. Its arguments are its name, its release and the duration
- * of the task that SIGTERM finds in progress. A release named `closed` never opens its port, and one named `crash` exits
- * after its first task. Times are in ms on CLOCK_MONOTONIC.
+ * A worker that appends a row to the file JOURNAL for each task. Its arguments are its name, its release and the
+ * duration of its last task, which begins with SIGTERM. A release named `closed` never opens its port, and one named
+ * `crash` exits after its first task. Times are in ms on CLOCK_MONOTONIC.
  */
 import { appendFileSync } from "node:fs";
 import { createServer } from "node:http";
