@@ -138,7 +138,7 @@ class Restarts {
 
   /** Resolves at a random time in the current run. */
   async untilRunning(): Promise<Replica> {
-    const runner = await this.#findRunner();
+    const runner = await this.findRunner();
     await delay(3_000 + 4_000 * Math.random());
     return runner;
   }
@@ -150,7 +150,7 @@ class Restarts {
     runner.kill("SIGKILL");
     await victim?.crash();
     this.#replicas = this.#replicas.filter((replica) => replica !== runner);
-    const { atMs } = present((await this.#findRunner()).starts[0], "the runner has started the job");
+    const { atMs } = present((await this.findRunner()).starts[0], "the runner has started the job");
 
     const sidecar =
       victim === null || this.#group === null ? runner.sidecar : await this.#group.startMember(victim.name);
@@ -162,7 +162,7 @@ class Restarts {
     stop(this.#replicas);
   }
 
-  #findRunner(): Promise<Replica> {
+  findRunner(): Promise<Replica> {
     return until("a run", () => this.#replicas.find(({ starts }) => starts.length > 0));
   }
 }
@@ -186,22 +186,32 @@ async function measureRestarts(label: string, workload: Workload, group: LocalGr
   return group === null ? [killed] : [killed, rowOf(`${label}: pod killed`, seconds.pod, "s", "13 s")];
 }
 
-/** The death of the leader's pod adds a failover, so it has a row of its own if it occurs. */
+/** The death of the leader's pod adds a failover. That pod starts most runs, so the benchmark assigns the roles. */
 async function measurePodDeaths(label: string, workload: Workload, group: LocalGroup | null): Promise<Row[]> {
   const restarts = await Restarts.start(workload, group);
-  const samples: { readonly pod: string; readonly seconds: number }[] = [];
+  const rows: Row[] = [];
 
-  for (let kill = 0; kill < kills; kill += 1) {
-    const runner = await restarts.untilRunning();
-    const role = (await group?.holder()) === runner.sidecar ? "leader's pod" : "follower's pod";
-    samples.push({ pod: group === null ? "pod" : role, seconds: await restarts.kill(runner, true) });
+  for (const role of group === null ? ["pod"] : ["follower's pod", "leader's pod"]) {
+    const seconds: number[] = [];
+    for (let kill = 0; kill < kills; kill += 1) {
+      const { sidecar } = await restarts.findRunner();
+      if (group !== null && sidecar !== null) await assignRole(group, sidecar, role === "leader's pod");
+      seconds.push(await restarts.kill(await restarts.untilRunning(), true));
+    }
+    rows.push(rowOf(`${label}: ${role} killed`, seconds, "s", ""));
   }
 
   restarts.stop();
-  return [...Map.groupBy(samples, ({ pod }) => pod)].map(([pod, own]) => {
-    const seconds = own.map((each) => each.seconds);
-    return rowOf(`${label}: ${pod} killed`, seconds, "s", "");
+  return rows;
+}
+
+async function assignRole(group: LocalGroup, sidecar: Sidecar, leads: boolean): Promise<void> {
+  await group.untilFormed();
+  if (((await group.holder()) === sidecar) === leads) return;
+  const { status, text } = await sidecar.request("POST", "/cluster/transfer", {
+    body: leads ? { to: sidecar.name } : {},
   });
+  if (status !== 200) throw new Error(`the transfer has failed: ${text}`);
 }
 
 /** Returns the mean CPU usage of a pod's sidecar and application, in millicores. */
