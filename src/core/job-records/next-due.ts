@@ -18,12 +18,12 @@ export function hasStoredSchedule(record: JobRecord | undefined): boolean {
   return record?.nextDue !== undefined;
 }
 
-/** Whether the last run was for a time that the schedule has passed, unlike that of a scheduler which has replaced it. */
+/** Whether the last run was for a time that the schedule has passed. Any other run comes from another scheduler. */
 export function isRunOfSchedule({ dueAt, nextDue }: JobRecord): boolean {
   return (dueAt ?? 0) < (nextDue?.at ?? 0);
 }
 
-/** Returns the next due time, unless a run has started after it. Such a run is late, or comes from another scheduler. */
+/** Returns the next due time, unless a run has started after it. Such a run is late, or from another scheduler. */
 export function pendingDueAt({ nextDue, startedAt }: JobRecord): number | null {
   return nextDue !== undefined && nextDue.at > startedAt ? nextDue.at : null;
 }

@@ -1,4 +1,4 @@
-/** Which schedules the members follow now. Only the whole listing needs their reports, and no run or alert depends on them. */
+/** Which schedules the members follow now. Only the whole listing uses their reports, and no run or alert does. */
 import type { FollowedReport } from "./api.ts";
 import { hashOf } from "./call/request.ts";
 import type { Calendar } from "./schedule/plan.ts";

@@ -1,5 +1,5 @@
 /**
- * Sends this pod's operations on job records to the Raft leader. They outlive a group, and go to the leader of the next.
+ * Sends this pod's operations on job records to the Raft leader. They outlive a group, and go to the next one's leader.
  *
  * The operations on a job are sent in order, one batch at a time, and are retransmitted until a leader replies (J4).
  * No timer is needed, because the core processes a heartbeat whenever there is a leader.
