@@ -1,6 +1,6 @@
 /**
- * Mounts the Secrets behind a scheduled job's variables, so that tenure-run can restart its container after a change. That
- * makes the pod unready, so it is only for a pod of jobs. The chart has the same rules in add-sidecar/_secrets.tpl.
+ * Mounts the Secrets behind a scheduled job's variables, so that tenure-run can restart its container after a change.
+ * That makes the pod unready, so it is only for a pod of jobs. add-sidecar/_secrets.tpl has the same rules.
  */
 import { isScheduled, lacksRun } from "./command.ts";
 import type { Group } from "./group.ts";
