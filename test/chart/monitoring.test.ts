@@ -20,7 +20,7 @@ import { createAllMetrics } from "../support/all-metrics.ts";
 
 const RUNBOOKS = join(ROOT, "docs", "runbooks");
 const RULE_TESTS = join(ROOT, "test", "chart", "rules");
-const SECTIONS = ["Meaning", "Impact", "Diagnosis", "Mitigation"];
+const SECTIONS = ["Diagnosis", "Mitigation", "Meaning"];
 /** Labels that Prometheus adds when scraping. `token` comes from count_values. */
 const TARGET_LABELS = ["cluster", "namespace", "pod", "node", "group", "job", "endpoint", "token"];
 /** The labels of `ALERTS` and of kube-state-metrics. */
@@ -63,10 +63,12 @@ describe("alerts and runbooks", () => {
     expect(pages.toSorted()).toEqual(names.map((name) => `${name}.md`).toSorted());
   });
 
-  it.each(names)("%s has a runbook with its name and four non-empty sections", (name) => {
-    const page = text("docs", "runbooks", `${name}.md`);
-    expect(page.startsWith(`# ${name}\n`)).toBe(true);
-    const sections = page.split(/^## /mu).slice(1);
+  it.each(names)("%s has a runbook that begins with one sentence and then a command", (name) => {
+    const [head = "", ...sections] = text("docs", "runbooks", `${name}.md`).split(/^## /mu);
+    const [title, risk] = head.split("\n\n");
+    expect(title).toBe(`# ${name}`);
+    expect(risk?.split(/\.\s/u)).toHaveLength(1);
+    expect(sections[0]).toMatch(/^Diagnosis\n\n(?:.+:\n\n)?```/u);
     expect(sections.map((section) => section.split("\n", 1)[0])).toEqual(SECTIONS);
     for (const section of sections) expect(section.split(/\s+/u).length).toBeGreaterThan(15);
   });
