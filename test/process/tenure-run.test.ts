@@ -187,7 +187,7 @@ describe.skipIf(NEEDS !== "")(`tenure-run${NEEDS}`, () => {
       expect(await start("retried", "exit 3").exited).toBe(3);
       const skipped = start("retried", "exit 4");
       await expectSkipped(skipped.exited, 4);
-      expect(skipped.output).toMatch(/warning: skipped job "retried": .*already failed.*retry failed runs/u);
+      expect(skipped.output).toMatch(/warning: skipped job "retried": .*already failed.*--retry-failed/u);
       const retry = start("retried", "echo again", "--retry-failed");
       expect(await retry.exited).toBe(0);
       expect(retry.output).toContain("again\n");
