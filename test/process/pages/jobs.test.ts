@@ -153,7 +153,7 @@ describe.skipIf(BROWSER === null)("the status page's jobs (needs chromium)", () 
       "overdue (last run succeeded)",
       "stuck",
       "running (attempt 2 of 3, an earlier occurrence failed)",
-      "may have run",
+      "may have run (last run succeeded)",
     ]);
     const [overdue, stuck] = await column(page, "Next run");
     expect([stuck, overdue]).toEqual(["after this run", "overdue since 2027-01-05T02:30:00+01:00"]);
