@@ -57,7 +57,8 @@ func (s *supervisor) stopAfterLoss(p *program, hold *tenure.Hold) {
 			"To tolerate longer pauses, raise TENURE_LEASE_DURATION in the sidecar", -left.Seconds())
 		return
 	}
-	if postponed, ok := errors.AsType[backend.PostponedLoss](cause); ok {
+	postponed, wasPostponed := errors.AsType[backend.PostponedLoss](cause)
+	if wasPostponed {
 		left = deadline.Sub(postponed.Since) // The wait for a renewal must not delay SIGKILL.
 	}
 	kind := backend.CauseOf(cause)
@@ -70,7 +71,7 @@ func (s *supervisor) stopAfterLoss(p *program, hold *tenure.Hold) {
 		}
 	}
 	settled := s.withdraw()
-	if kind == backend.NotRenewed {
+	if kind == backend.NotRenewed || wasPostponed && kind != backend.HandedOver {
 		// Renewals may resume, and no drain timeout would then end a program that ignores its stop signal.
 		killAt = func() time.Time { return deadline.Add(-left / 2) }
 	} else if kind != backend.SidecarExited {
