@@ -16,8 +16,8 @@ const (
 	// connections that it held. It ends early when a later attempt passes.
 	backlogTime = 30 * time.Second
 	// maxLivenessWait bounds the wait for a liveness probe's first pass. A sound program may pass only after a long
-	// first task, and Helm waits five minutes by default.
-	maxLivenessWait = 3 * time.Minute
+	// first task, and after a crash, TenureProgramDown fires if the program is starting for two minutes.
+	maxLivenessWait = 90 * time.Second
 )
 
 // health runs the probes during one run of the program.

@@ -116,11 +116,11 @@ func TestProbeTiming(t *testing.T) {
 			want: "ready at 0, alive at 2, liveness fails at 130",
 		},
 		"a liveness probe that passes late does not stall a trial": {
-			probes: probes{liveness: `"initialDelaySeconds":1200`}, isReported: true, want: "ready at 0, alive at 180",
+			probes: probes{liveness: `"initialDelaySeconds":1200`}, isReported: true, want: "ready at 0, alive at 90",
 		},
 		"early attempts of a liveness probe do not use up the time for a backlog": {
-			probes: probes{liveness: `"initialDelaySeconds":60,"failureThreshold":1`}, isReported: true,
-			backlog: [2]float64{55, 56}, healthy: intervals{{85, 86}, {89, 999}}, want: "ready at 0, alive at 90",
+			probes: probes{liveness: `"initialDelaySeconds":40,"failureThreshold":1`}, isReported: true,
+			backlog: [2]float64{35, 36}, healthy: intervals{{65, 66}, {69, 999}}, want: "ready at 0, alive at 70",
 		},
 		"only consecutive failures count": {
 			probes: probes{liveness: regular}, healthy: intervals{{25, 35}, {55, 65}},
