@@ -209,7 +209,8 @@ describe("a token ahead of the clock", () => {
       foreignToken(world, aheadSeconds),
       "",
     );
-    expect(await settle(world, command)).toEqual({ kind, message: expect.stringContaining(text) });
+    const result = await settle(world, command);
+    expect([result.kind, result.message]).toEqual([kind, expect.stringContaining(text)]);
   });
 });
 

@@ -81,7 +81,7 @@ it("a stall of 3 s with 10,000 waiters pauses no waiter, loses no lock, and dela
   expect(waiter.all("denied", id)).toHaveLength(1);
 });
 
-it("the waiters of a frozen client are paused and resumed in slices, and all of them are served afterward", async () => {
+it("the waiters of a frozen client are paused and resumed in slices, and all are served afterward", async () => {
   const count = 5 * SLICE_SIZE;
   const { pods, holder, waiter } = await startWaiters(count);
   const visits = countVisits(pods);
