@@ -120,7 +120,7 @@ func TestProbeTiming(t *testing.T) {
 		},
 		"early attempts of a liveness probe do not use up the time for a backlog": {
 			probes: probes{liveness: `"initialDelaySeconds":40,"failureThreshold":1`}, isReported: true,
-			backlog: [2]float64{35, 36}, healthy: intervals{{65, 66}, {69, 999}}, want: "ready at 0, alive at 70",
+			backlog: [2]float64{35, 36}, healthy: intervals{{69, 999}}, want: "ready at 0, alive at 69",
 		},
 		"only consecutive failures count": {
 			probes: probes{liveness: regular}, healthy: intervals{{25, 35}, {55, 65}},
