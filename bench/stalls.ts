@@ -74,7 +74,8 @@ async function survivesStall(group: LocalGroup, pod: Pod, target: Target, stallM
 
   for (const pid of pids) process.kill(pid, "SIGSTOP");
   await delay(stallMs);
-  for (const pid of pids) process.kill(pid, "SIGCONT");
+  // The program comes first, because tenure-run may kill it at once.
+  for (const pid of pids.toReversed()) process.kill(pid, "SIGCONT");
 
   await delay(Math.max(0, deadlineMs - Number(process.hrtime.bigint()) / 1e6) + 200);
   return stopsOf(pod) === stops;
