@@ -13,7 +13,7 @@ import { Application, duringTask, failureOfTests, LINT, STARTER } from "./applic
 
 const VERSIONS = [
   { boot: "3.5.7", spring: "6.2.12", shedLock: "6.10.0", junit: "1.12.2" },
-  { boot: "4.2.1", spring: "7.1.1", shedLock: "7.13.0", junit: "6.1.3" },
+  { boot: "4.2.1", spring: "7.1.1", shedLock: "7.12.0", junit: "6.1.3" },
 ];
 const SCHEDULERS = ["default", "thread-per-run", "virtual-threads"];
 
